@@ -102,7 +102,9 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
   return (event) => {
     if (event.type === 'session-warning' || event.type === 'leadership-warning') {
       const seconds = (event.validForMs / 1_000).toFixed(1);
-      printMessage(`the API server does not answer; ${seconds} s are left to renew`);
+      printMessage(
+        `the API server does not answer; the lock or leadership is lost in ${seconds} s unless a renewal succeeds`,
+      );
     } else if (event.type === 'api-trouble' && event.error !== lastError) {
       lastError = event.error;
       printMessage(withConnectionFlags(event.error));

@@ -49,7 +49,7 @@ export function exitCodeOfError(error: unknown): number {
     return EXIT_OF_ERROR[error.code];
   }
   if (isAddressFailure(error)) {
-    printMessage(`cannot serve at this address (${error.message}): choose another one`);
+    printMessage(`cannot listen on this address (${error.message}): choose another one`);
     return EXIT.system;
   }
   printMessage(

@@ -45,7 +45,7 @@ const LINES = {
       `this process was asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
     doubt: (event) =>
       `it is unknown whether the ${event.request} request for lock ${event.lock} took effect on the API server`,
-    void: (event) => `attempt ${event.attempt} was abandoned: ${event.why}`,
+    void: (event) => `this process abandoned its request ${event.attempt}: ${event.why}`,
     challenge: (event) =>
       `asked session ${event.session} to confirm that it holds lock ${event.lock}`,
     'server-answers': (event) => `lock server ${event.server} answers`,
@@ -77,9 +77,9 @@ const LINES = {
     'holder-silent': (event) =>
       `waiting for lock ${event.lock}: its holder ${event.holder} seems dead, and loses it in ${seconds(event.freeInMs)} unless it renews`,
     'close-waits': (event) =>
-      `close() has waited for ${seconds(event.waitedMs)} for work that ignores its signal: ${event.work.join(', ')}`,
+      `close() has waited for ${seconds(event.waitedMs)} for work that ignores its AbortSignal: ${event.work.join(', ')}`,
     expired: (event) =>
-      `released lock ${event.lock} after ${seconds(event.heldMs)}, because atMost was reached; its work may still be running`,
+      `released lock ${event.lock} after ${seconds(event.heldMs)}, because its maximum hold time (atMost) was reached; its work may still be running`,
     deadlock: (event) => `a deadlock: ${event.cycle}`,
     'queue-full': (event) =>
       `the queue of lock ${event.lock} is full (${String(event.waiting)} waiting)`,

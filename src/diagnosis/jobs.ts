@@ -17,7 +17,7 @@ export function diagnoseJob(job: ObservedJob, now: number): ScheduleProblem[] {
   if (job.unreadable !== undefined) {
     const cause = `this version cannot run job ${job.name}: ${job.unreadable}`;
     const text =
-      'correct its annotations, or use the version that wrote them. Without them, or without the Lease, a scheduled run may be repeated';
+      'correct the annotations on the Lease of the job, or use the leasehold version that wrote them. If you delete them or the Lease, a scheduled run may be repeated';
     return [{ kind: 'job-unreadable', severity: 'warning', cause, remedy: [{ text }] }];
   }
   const current = upcomingProblems(job).filter(({ from }) => now > from);
@@ -45,7 +45,8 @@ function late({ name, namespace }: ObservedJob, duration: string): Explanation {
 
 function paused({ name, namespace, pausing }: ObservedJob, duration?: string): Explanation {
   const details = [pausing?.by && `by ${pausing.by}`, pausing?.reason].filter(Boolean).join(': ');
-  const skipped = duration === undefined ? '' : `, and has skipped its ticks for ${duration}`;
+  const skipped =
+    duration === undefined ? '' : `, and has skipped its scheduled runs for ${duration}`;
   return {
     cause: `job ${name} is paused${details && ` (${details})`}${skipped}`,
     remedy: [

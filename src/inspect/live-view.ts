@@ -238,7 +238,7 @@ export class LiveView {
     } else if ([...this.#pending.values()].some((since) => now - since >= GRACE_MS)) {
       // Relist, because another watch from the same resourceVersion might lag as well.
       this.#needsList = true;
-      this.#reconnect('a missing renewal could not be confirmed', contactAt);
+      this.#reconnect('the watch may have missed the renewal of a Lease', contactAt);
     } else {
       this.#reportOverdue();
       if (!this.#isReading) void this.#confirm(due.slice(0, MAX_READS_PER_TICK), signal);

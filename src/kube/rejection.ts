@@ -38,7 +38,7 @@ const ADMISSION = [
   {
     pattern: /violates PodSecurity|denied (?:the )?request/,
     by: 'admission control',
-    remedy: 'meet the rule that the message names, or exempt this request from it',
+    remedy: 'comply with the admission rule in this error, or exempt this request from it',
   },
 ];
 

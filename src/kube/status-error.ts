@@ -12,7 +12,7 @@ import {
 } from './outcome.ts';
 
 const UNKNOWN_DENIAL =
-  'the message names no missing permission: check admission control, proxies, and the roles in docs/operations/permissions.md';
+  'the response names no missing RBAC permission: check admission control, proxies, and the roles in docs/operations/permissions.md';
 
 /**
  * Converts a failed request into a `LeaseholdError`.
@@ -84,13 +84,13 @@ function rejectionError(refused: Refused, action: string, permission?: string): 
   if (isTemporaryGuardDenial(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses for now (${response}); the guard is an admission policy: wait as its message says, or override it as a user with the RBAC verb steal (docs/operations/guard.md)`,
+      `cannot ${action}: an admission policy of the leasehold guard rejects this write for now (${response}); retry after the holder's Lease has expired, or override the policy as a user with the RBAC verb steal (docs/operations/guard.md)`,
     );
   }
   if (cause.kind === 'guard') {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses (${response}); the message names the rule, and docs/operations/guard.md explains it`,
+      `cannot ${action}: an admission policy of the leasehold guard rejects this write (${response}); docs/operations/guard.md explains its rules`,
     );
   }
   if (cause.kind === 'admission') {

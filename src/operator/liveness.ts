@@ -36,7 +36,7 @@ export class Liveness {
   problem(): string | undefined {
     const [oldest] = this.#requests;
     if (oldest && this.#clock.now() - oldest.sentAt > WEDGED_AFTER_MS) {
-      return 'a request has not ended at its timeout';
+      return 'an API request is still pending after its timeout';
     }
     const now = this.#count();
     const wedged = [...this.#tasks].find(({ since }) => now - since > WEDGED_AFTER_MS);

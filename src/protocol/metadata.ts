@@ -20,12 +20,14 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
 export function formatMetadata(metadata: Metadata | undefined): string | undefined {
   if (metadata === undefined) return undefined;
   if (!isObject(metadata) || !Object.values(metadata).every(isPlain)) {
-    throw invalid('metadata is an object whose values are strings, finite numbers or booleans');
+    throw invalid(
+      'metadata must be an object whose values are strings, finite numbers or booleans',
+    );
   }
   const text = JSON.stringify(metadata).replaceAll(' ', '\\u0020');
   if (text.length > MAX_LENGTH) {
     throw invalid(
-      `metadata has at most ${String(MAX_LENGTH)} characters as JSON, of which a space counts as 6: it has ${String(text.length)}; store the rest elsewhere, and its location here`,
+      `metadata may have at most ${String(MAX_LENGTH)} characters as JSON (a space counts as 6), but has ${String(text.length)}: store the data elsewhere, and pass a reference to it`,
     );
   }
   return text;
@@ -63,7 +65,7 @@ export function metadataOf({ text }: Entry): Metadata | undefined {
 export function checkReason(reason: string): void {
   if (reason.length <= MAX_LENGTH) return;
   throw invalid(
-    `the reason has at most ${String(MAX_LENGTH)} characters: it has ${String(reason.length)}`,
+    `the reason may have at most ${String(MAX_LENGTH)} characters: it has ${String(reason.length)}`,
   );
 }
 

@@ -67,7 +67,7 @@ export function cronRemedy(expression: string): string | undefined {
       return 'an offset from the last day is not supported: write L, or run daily and check the date';
     }
     if (Number(/\/(\d+)/.exec(text)?.[1]) > max - min + 1) {
-      return "a step starts again with each minute, hour or day, also in Spring: for an interval, write every, such as every: '90m'";
+      return "a step (/n) cannot exceed the range of its cron field: for a longer interval, use the option every, such as every: '90m'";
     }
     const [, from = '', to = ''] = /^(\d+)-(\d+)$/.exec(text) ?? [];
     if (Number(from) > Number(to) && Number(from) <= max && Number(to) >= min) {

@@ -150,7 +150,7 @@ export function count(text: string | undefined): number | undefined {
 export function unreadableState(name: string): LeaseholdError {
   return unreadable(
     name,
-    `cannot be read: correct its annotation ${STATE_ANNOTATION}. Without the Lease the state would be reset, and a counter would repeat its numbers`,
+    `cannot be read: correct its annotation ${STATE_ANNOTATION}. Do not delete the Lease: the state would be reset, and a counter would repeat its numbers`,
   );
 }
 

@@ -55,7 +55,7 @@ function parse(expression: string, timeZone: string): Cron {
     const why = textOf(cause);
     const remedy =
       cronRemedy(expression) ??
-      "give minute, hour, day of the month, month and day of the week, such as '0 3 * * *', or a second before these";
+      "give minute, hour, day of the month, month and day of the week, such as '0 3 * * *', optionally with a leading field for seconds";
     throw invalid(`cron is ${JSON.stringify(expression)} (${why}): ${remedy}`, { cause });
   }
 }

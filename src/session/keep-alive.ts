@@ -272,7 +272,7 @@ export class KeepAlive {
     if (read.kind !== 'done') return undefined;
     const lease = read.body;
     if (lease.metadata.uid !== this.#lease.metadata.uid) {
-      return { reason: 'deleted', detail: 'the Lease was deleted and made again' };
+      return { reason: 'deleted', detail: 'the Lease was deleted and recreated' };
     }
     if (this.#owner.isMine(lease)) return undefined;
     const holder = lease.spec?.holderIdentity;

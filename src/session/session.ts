@@ -260,7 +260,8 @@ export class Session {
    * reappear in a lock, for example after an etcd restore.
    */
   abandonIfFinished(id: string): void {
-    if (this.#isFinished(id)) this.#abandon(id, 'found in a record after it had been given up');
+    if (this.#isFinished(id))
+      this.#abandon(id, 'the request had already ended, but reappeared in a Lease');
   }
 
   get reportsRecords(): boolean {

@@ -305,7 +305,8 @@ export class WatchedSession {
     if (!lease || since === undefined || lease.metadata.uid !== this.uid) return;
     if (heartbeat(lease, this.uid) !== this.#observation.seen) return;
     if (!isSession(lease)) {
-      const detail = 'an entry refers to it as a session, but it does not have the role session';
+      const detail =
+        'a holder or waiter names this Lease as its session, but it lacks the label leasehold.dev/role=session';
       this.#deps.observe({ type: 'unreadable', lease: this.name, detail });
       return;
     }

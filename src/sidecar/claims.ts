@@ -24,7 +24,7 @@ const CANCELLATION_MS = 30_000;
  */
 const RELEASED = new LeaseholdError(
   'EXPIRED',
-  'the lock was released by this id: use a new id for each lock',
+  'this id belongs to a lock that was already released: use a new id each time you acquire a lock',
 );
 
 /**
@@ -103,7 +103,7 @@ export class Claims {
   get(id: string, lock: string): Claim {
     const claim = this.#claims.get(id);
     if (!claim) {
-      const unknown = `the sidecar knows no id ${id}, perhaps because it has restarted: ${lock} is not held by it`;
+      const unknown = `the sidecar knows no id ${id}, perhaps because it has restarted: ${lock} is not held under that id`;
       throw this.#endReasonOf(id) ?? new LeaseholdError('LOST', unknown);
     }
     if (claim.lock === lock) return claim;

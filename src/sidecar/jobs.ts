@@ -82,7 +82,8 @@ export class Jobs {
     const running = job.tryRun(
       (run) => {
         // The sidecar needs `validFor`. The class `LiveRun` has that property, but the public interface does not.
-        if (!(run instanceof LiveRun)) throw new TypeError('tryRun has passed an unknown run');
+        if (!(run instanceof LiveRun))
+          throw new TypeError('internal error: tryRun() did not pass a LiveRun to its callback');
         // The run has started. From now on, neither the start timeout nor the caller's signal may abort the run.
         stopWaiting();
         started.resolve(run);
@@ -90,7 +91,7 @@ export class Jobs {
       },
       { signal: starting.signal },
     );
-    const skipped = `job ${job.name} is not due: its latest tick has run, a run is not over, atLeast has not passed, or it is paused`;
+    const skipped = `job ${job.name} is not due: it has already run for the latest scheduled time, is still running, is within its minimum interval (atLeast), or is paused`;
     running.then(() => started.reject(new LeaseholdError('TIMEOUT', skipped)), started.reject);
     const run = await rejectOnAbort(started.promise, starting.signal).finally(stopWaiting);
     const ended = running.then(

@@ -159,7 +159,9 @@ export class LeaderServer {
     const left = this.#reportedAt + this.#responseValidityMs - this.#clock.now();
     if (left <= 0 || !term.valid) return;
     const seconds = (left / 1_000).toFixed(1);
-    this.#log(`resigns in ${seconds} s, as a program was told that this process leads`);
+    this.#log(
+      `waiting ${seconds} s before resigning, because a client may still rely on the last HTTP response that named this process as the leader`,
+    );
     await pause(this.#clock, left);
   }
 

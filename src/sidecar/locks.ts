@@ -145,7 +145,7 @@ export class Locks {
       const options = { signal, timeout: STORE_TIMEOUT_MS };
       if (await counter.compareAndSet(reservedUntil, Math.ceil(start + atLeast), options)) return;
     }
-    const message = `the atLeast of the last holder of ${lockOf(address)} has not passed`;
+    const message = `${lockOf(address)} is still reserved: the minimum hold time (atLeast) of its last holder has not passed`;
     throw new LeaseholdError('TIMEOUT', message);
   }
 

@@ -17,7 +17,11 @@ export class SidecarMetrics {
   readonly #port: number;
   #sidecar: Sidecar | undefined;
   #server: { stop(): Promise<void> } | undefined;
-  readonly #events = this.#counter('events_total', 'Events of the client, by type.', 'type');
+  readonly #events = this.#counter(
+    'events_total',
+    'Lock, election and session events in the sidecar, by type.',
+    'type',
+  );
   readonly #responses = this.#counter('responses_total', 'Responses, by HTTP status.', 'code');
   readonly #wait = this.#histogram('lock_wait_seconds', 'Time from request to grant.');
   readonly #hold = this.#histogram('lock_hold_seconds', 'How long locks were held.');

@@ -170,7 +170,7 @@ function fieldsOf(body: string): [string, unknown][] {
   const value = unlessThrown(() => JSON.parse(body) as unknown);
   if (isObject(value)) return Object.entries(value);
   throw invalid(
-    'the body has to be a JSON object: or leave it out and use the query, such as ?hold=30s',
+    'the body has to be a JSON object; alternatively, omit it and use query parameters, such as ?hold=30s',
   );
 }
 

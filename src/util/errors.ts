@@ -67,7 +67,7 @@ export function textOf(error: unknown): string {
   try {
     return String(isError(error) ? error.message || error.name : error);
   } catch {
-    return 'what was thrown cannot be told';
+    return 'the thrown value cannot be converted to a string';
   }
 }
 

@@ -29,7 +29,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'Pod ' + variables.holders[0][1] + ' holds this lock, and would keep running without it. ' +
-        (variables.holders[0][0] == request.namespace ? 'To end the hold: kubectl delete pod ' + variables.holders[0][1] :
+        (variables.holders[0][0] == request.namespace ? 'To release the lock: kubectl delete pod ' + variables.holders[0][1] :
         'To check that Pod: kubectl leasehold describe ' + oldObject.metadata.name) + ' -n ' + request.namespace +
         '; to take the lock from a Pod that may still run: kubectl leasehold release ' +
         oldObject.metadata.name + ' -n ' + request.namespace + ' --force'

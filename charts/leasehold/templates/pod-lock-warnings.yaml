@@ -96,7 +96,7 @@ spec:
         ('leasehold.dev/lock' in variables.gates ? variables.kind == 'Pod' :
         !{{ toJson $options }}.exists(name, 'leasehold.dev/' + name in variables.annotations))
       messageExpression: >-
-        "the gate or options of a Pod lock are set, but no lock is named: set 'leasehold.dev/lock: <name>' in " + variables.path + 'metadata.labels'
+        "the scheduling gate or annotations of a Pod lock are set, but no lock is named: set 'leasehold.dev/lock: <name>' in " + variables.path + 'metadata.labels'
     - expression: variables.kind == 'Pod' || variables.invalid == ''
       messageExpression: >-
         'no Pod will start, because ' + variables.invalid
@@ -125,7 +125,7 @@ spec:
         (variables.spec.containers + variables.spec.?initContainers.orValue([])).exists(one,
         has(one.readinessProbe) || has(one.startupProbe) || one.?lifecycle.?postStart.hasValue())
       messageExpression: >-
-        "without a probe, leasehold.dev/until: ready ends the hold as soon as the containers start: " +
+        "without a probe, leasehold.dev/until: ready releases the lock as soon as the containers start: " +
         "add a probe, for example set 'readinessProbe: { tcpSocket: { port: 8080 } }' in " + variables.path + 'spec.containers[0]'
     # A rolling update stops a ready Pod only while more than replicas - maxUnavailable are ready, and only holders can be ready.
     - expression: >-
@@ -133,7 +133,7 @@ spec:
         'leasehold.dev/at-most' in variables.annotations || variables.strategy.type != 'RollingUpdate' ||
         variables.maxHolders > variables.replicas - variables.maxUnavailable
       messageExpression: >-
-        'a rolling update will deadlock, because it keeps the holder until a Pod that waits for the lock is ready: ' + (
+        'a rolling update will deadlock, because the old Pod keeps the lock until the new Pod is ready, and the new Pod needs the lock to start: ' + (
         variables.kind == 'Deployment' ? "set 'strategy: { rollingUpdate: { maxUnavailable: 100% } }' in spec" :
         variables.kind == 'DaemonSet' ? "set 'rollingUpdate: { maxSurge: 0, maxUnavailable: 100% }' in spec.updateStrategy" :
         "set 'replicas: " + string(variables.maxHolders) + "' in spec, then delete any surplus Pod; or delete old Pods yourself, and set 'updateStrategy: { type: OnDelete, rollingUpdate: null }' in spec")

@@ -139,7 +139,7 @@ export class Declarations {
       };
       if (!instance)
         throw invalidJob(
-          'a provider with a scope has no instance to run the job on; use the default scope',
+          'a request-scoped or transient provider has no single instance to run the job on; use the default scope',
         );
       const known = this.#jobs.get(name);
       const isSame = known?.key === key && prototypeOf(known.instance) === prototype;

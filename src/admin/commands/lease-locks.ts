@@ -134,7 +134,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
         title: name,
         argument: [name],
         deliveryNote:
-          'The holder receives the request immediately once it has held the lock for a second.',
+          'The holder receives the request immediately, or within a second if it has just acquired the lock.',
         ask: (reason, holders) =>
           writeReleaseRequests(
             casContext,

@@ -90,7 +90,7 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     show(run, name, job);
     run.paragraph(
       record.run
-        ? 'One process runs the job once after the current run, provided that this run ends within a minute.'
+        ? 'One process runs the job once more after the current run, if the current run ends within a minute.'
         : 'One process runs the job once, immediately, outside of its schedule.',
     );
     const declined = await run.confirm('Run it?');
@@ -157,7 +157,7 @@ function stateText(record: ScheduleRecord, now: number): string {
     ...(run ? [`runs for ${formatSpan(now - run.began)}, in ${run.process}`] : []),
     ...(isPaused(record) ? [`paused ${pauseText(pauseView(record))}`.trimEnd()] : []),
   ];
-  return states.length === 0 ? 'waits for its next tick' : states.join('; ');
+  return states.length === 0 ? 'waits for its next scheduled run' : states.join('; ');
 }
 
 function lastText({ last }: ScheduleRecord, now: number): string {

@@ -45,7 +45,7 @@ async function requestRelease(
   if (pod) {
     const others = otherPods.length === 0 ? '' : ` and ${counted(otherPods.length, 'more Pod')}`;
     run.printError(
-      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: a Pod holds it by its label, not by a program. ${deletePodAdvice('To free it, delete the Pod', pod, run.namespace)}`,
+      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: the operator holds the lock for the Pod, so no program receives the request. ${deletePodAdvice('To free it, delete the Pod', pod, run.namespace)}`,
     );
     if (holders.length === 0) return EXIT.unchanged;
   }

@@ -73,7 +73,7 @@ async function confirmAndResign(
   if (declined !== undefined) return declined;
   const asked = await (force ? forceResign : requestResignation)(run.casContext, term, to);
   if (asked.kind === 'over' && !asked.inDoubt) {
-    const why = `that term is over, and ${leaderText(asked.lease)}`;
+    const why = `that leader's term has already ended, and ${leaderText(asked.lease)}`;
     return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
   }
   const eventWritten = await run.note(term.lease, notice(term, flags));
@@ -104,7 +104,7 @@ async function confirmAndResign(
   }
   run.line(
     leadsAgain
-      ? `${old} resigned, and leads again: no other candidate was there in time.`
+      ? `${old} resigned, and leads again: no other candidate took the Lease in time.`
       : `${old} does not lead any more; ${leaderText(awaited.lease)}.`,
   );
   return 0;

@@ -131,7 +131,8 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   // A waiter may notice the revocation first, and remove the session from a lock before this command does. Such a lock
   // is missing from `settled`, so report that lock separately.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
-  for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
+  for (const lock of holds)
+    if (!ours.has(lock)) run.line(`  ${lock}: already freed by a waiting process`);
   if (shown.pod && holds.length > 0) {
     run.line(
       deletePodAdvice(`If Pod ${shown.pod.name} still runs, stop it`, shown.pod, run.namespace),
@@ -175,7 +176,7 @@ function show(run: RepairRun, shown: InspectedSession): void {
   run.facts([
     ['process', session.identity === '' ? '(revoked)' : session.identity],
     ['began', session.lease.metadata.creationTimestamp ?? ''],
-    ['state', renewed ? 'renews: seen just now' : sessionText(session, !isAlive)],
+    ['state', renewed ? 'alive: it renewed just now' : sessionText(session, !isAlive)],
     ['holds', listed(holds, MAX_NAMES)],
     ['waits for', listed(waitsFor, MAX_NAMES)],
   ]);
@@ -197,7 +198,7 @@ function warning(shown: InspectedSession): string {
   const left = remainingValidityMs(session);
   return left === 0
     ? 'The process is dead, paused or partitioned, and its locks have expired. They become free at once, or after their lock-delay.'
-    : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
+    : `The session is not being renewed. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
 function podWarning({ pod, holds }: InspectedSession, namespace: string): string {

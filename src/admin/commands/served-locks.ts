@@ -102,7 +102,7 @@ function unreachableText(
   inPod: string | undefined,
 ): string {
   if (failures.length === 0) {
-    return `the servers of ${name} are taking over from one that has ended: run this again in some seconds`;
+    return `the servers of ${name} are taking over from one that has ended: run this again in a few seconds`;
   }
   const why = describeUnreachable(failures).join('; ');
   const command = inPod ? `: ${inPod}` : '';

@@ -83,7 +83,7 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
   const base = { check: 'guard', data: { installed, enforced: enforced ?? null } };
   if (missing === undefined) {
     const labelled = enforced === true ? `; namespace ${namespace} is labelled to enforce it` : '';
-    const message = `the guard: whether it is installed cannot be seen from here${labelled}`;
+    const message = `cannot check whether the guard (admission policies for Leases) is installed${labelled}`;
     const remedy = `ask an administrator: ${cmd`kubectl get validatingadmissionpolicies`}`;
     return { ...base, level: 'info', message, remedy };
   }
@@ -92,36 +92,40 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
       enforced === true
         ? ([
             'warning',
-            `the guard: namespace ${namespace} has the label ${LABEL}=enforced, but the guard is not installed, so nothing is refused`,
+            `the guard: namespace ${namespace} has the label ${LABEL}=enforced, but the guard's admission policies are not installed, so no write is rejected`,
           ] as const)
         : ([
             'info',
-            'the guard: not installed. It is optional: with it the API server itself rejects writes that steal locks',
+            'the guard: not installed. It is an optional set of admission policies that reject writes that steal locks',
           ] as const);
     return { ...base, level, message, remedy: installRemedy() };
   }
   if (missing.length > 0) {
-    const message = `the guard is incomplete: ${missing.join(', ')} missing`;
+    const message = `the guard's admission policies are incomplete: ${missing.join(', ')} missing`;
     return { ...base, level: 'warning', message, remedy: installRemedy() };
   }
   if (NEVER_GUARDED.includes(namespace)) {
-    const message = `the guard: installed; namespace ${namespace} is never guarded, as its Leases are the control plane's`;
+    const message = `the guard: installed; namespace ${namespace} is never guarded, because its Leases belong to the control plane`;
     return { ...base, level: 'info', message };
   }
   if (enforced === true) {
-    return { ...base, level: 'good', message: `the guard is enforced in namespace ${namespace}` };
+    return {
+      ...base,
+      level: 'good',
+      message: `the guard (admission policies for Leases) is enforced in namespace ${namespace}`,
+    };
   }
   if (label === 'warn') {
-    const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;
+    const message = `the guard only warns in namespace ${namespace}: its admission policies reject no writes there`;
     const remedy = `once it causes no more warnings: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {
-    const message = `the guard: installed, but does not guard namespace ${namespace}, only single Leases that have its label`;
-    const remedy = `first check which clients it would reject, because programs with client-go cannot lead there: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
+    const message = `the guard: installed, but does not guard namespace ${namespace}: its admission policies check only Leases with the label leasehold.dev/guard=enforced`;
+    const remedy = `start in warn mode to see which clients the admission policies would reject, such as leader election with client-go: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
     return { ...base, level: 'info', message, remedy };
   }
-  const message = `the guard: installed; whether it guards namespace ${namespace} cannot be seen from here`;
+  const message = `the guard: installed; cannot check whether its admission policies apply to namespace ${namespace}`;
   const remedy = `ask an administrator: ${cmd`kubectl get namespace ${namespace} --show-labels`}`;
   return { ...base, level: 'info', message, remedy };
 }

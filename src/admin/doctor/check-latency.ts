@@ -123,7 +123,7 @@ export function rateLatency(check: string, what: string, latency: Latency, ttl: 
   const data = { medianMilliseconds: median, p99Milliseconds: p99 };
   const base = { check, message, data };
   if (p99 < ttl / 30) return { ...base, level: 'good' };
-  const remedy = `renewals every ${seconds(ttl / 3)} need a faster API server: check its load (API priority and fairness, etcd's disks) and the network, or use a longer ttl`;
+  const remedy = `renewals every ${seconds(ttl / 3)} are at risk with this API server latency: check its load (API priority and fairness, etcd's disks) and the network, or use a longer ttl`;
   return { ...base, level: p99 < ttl / 6 ? 'warning' : 'bad', remedy };
 }
 

@@ -66,7 +66,7 @@ function silentSessions({ at, locks, sessions, sessionsWith }: NamespaceLeases):
   const shown = blocking.length > 0 ? blocking : silent;
   if (!shown[0]) {
     const all =
-      total === 1 ? '1 session, which renews' : `${String(total)} sessions, and each renews`;
+      total === 1 ? '1 session, renewed on time' : `${String(total)} sessions, all renewed on time`;
     return {
       check: 'sessions',
       level: 'good',
@@ -103,7 +103,7 @@ function orphanedLocks({ at, locks, locksWith }: NamespaceLeases): Finding {
   const named = orphaned.map(({ name }) => name);
   return {
     ...findingOf('locks', orphaned[0].problem, at, { locks: locks.length, orphaned: named }),
-    message: `${count(orphaned, 'lock')} of holders whose session is missing: ${listed(named, 5)}. A waiter frees such a lock after a ttl; without a waiter it stays taken`,
+    message: `${count(orphaned, 'lock')} whose holder's session (heartbeat Lease) is missing: ${listed(named, 5)}. A waiter frees such a lock after a ttl; without a waiter it stays taken`,
   };
 }
 
@@ -133,7 +133,7 @@ function newerEntries({ locks }: NamespaceLeases): Finding | undefined {
     check: 'newer-entries',
     level: 'info',
     message: `a newer version of leasehold wrote holder or waiter annotations of ${listed(named, 5)}: this version waits for them and never changes them`,
-    remedy: 'use that version here, too',
+    remedy: 'upgrade this CLI to that version',
     data: { locks: named },
   };
 }

@@ -84,7 +84,7 @@ async function checkByQuery(
       ...about,
       level: 'warning',
       message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(describeUnreachable(unreachable), 3)})`,
-      remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/guides/lock-server.md#networks-and-service-meshes`,
+      remedy: `no action is needed if the server is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/guides/lock-server.md#networks-and-service-meshes`,
     };
   }
   const states = await Promise.all(
@@ -98,7 +98,7 @@ async function checkByQuery(
       ...about,
       level: 'warning',
       message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: applications wait for their locks`,
-      remedy: `nothing if a server has started or ended a moment ago; otherwise check their logs: ${serverPods(name, namespace).show}`,
+      remedy: `no action is needed if a server has just started or stopped; otherwise check their logs: ${serverPods(name, namespace).show}`,
     };
   }
   const warnings = states.flatMap(limitWarnings);
@@ -134,7 +134,7 @@ export function recoveryOf(
     remedy:
       lasted > SLOW_RECOVERY_MS
         ? 'check the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
-        : 'nothing: it takes 15s, or 3 times the --ttl of the servers',
+        : 'no action is needed: a recovery takes 15s, or 3 times the --ttl of the servers',
   };
 }
 

@@ -120,7 +120,7 @@ function hasLiveLeader(lease: Lease, at: number): boolean {
 
 function lastSeen(lease: Lease, at: number): string {
   const holder = lease.spec?.holderIdentity;
-  if (!holder) return 'nobody leads it';
+  if (!holder) return 'it has no leader';
   const renewed = renewedAt(lease);
   if (renewed === undefined) return `its leader ${holder} has never renewed`;
   return `its leader ${holder} renewed ${String(Math.round((at - renewed) / 1_000))}s ago`;
@@ -142,7 +142,7 @@ function unknownFinding(namespaces?: readonly string[]): Finding {
   return {
     check: 'operator',
     level: 'info',
-    message: `the operator: whether it runs cannot be seen from here${without}, and you may not list Leases in all namespaces`,
+    message: `cannot check whether the operator is running${without}, and you may not list Leases in all namespaces`,
     remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
     data: { installed: null, running: null, namespace: null, version: null, commit: null },
   };

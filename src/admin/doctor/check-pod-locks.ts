@@ -64,7 +64,7 @@ export function checkPodLocks(
     return [...findings, { check: CHECK, level: 'info', message, remedy }];
   }
   for (const other of unlistedNamespaces(snapshot)) {
-    const message = `holders of namespace ${other} were not checked: they are gone, or cannot be listed`;
+    const message = `Pods in namespace ${other} that hold locks here were not checked: they no longer exist, or cannot be listed`;
     const remedy = `run this as a user who may list Pods in all namespaces: ${cmd`leasehold doctor -n ${namespace}`}`;
     findings.push({ check: CHECK, level: 'info', message, remedy });
   }

@@ -53,7 +53,7 @@ export async function probeServer({ transport, access }: Cluster): Promise<Versi
     check: 'reachable',
     level: 'bad',
     message: errorOf(outcome, `reach ${access.server}`).message,
-    remedy: 'check DNS, the network policies and the proxy between here and there',
+    remedy: 'check DNS, the network policies and the proxy between this machine and the API server',
   };
 }
 
@@ -86,7 +86,7 @@ export function checkVersion({ response }: VersionProbe): Finding {
       ...base,
       level: 'info',
       message: `${name}: fencing tokens rely on increasing resourceVersions. Kubernetes guarantees that order since 1.${String(COMPARABLE_SINCE)}; earlier versions keep it if they store their data in etcd`,
-      remedy: `nothing if the cluster uses etcd; otherwise use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
+      remedy: `no action is needed if the cluster uses etcd; otherwise use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
     };
   }
   return { ...base, level: 'good', message: name };

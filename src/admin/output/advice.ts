@@ -43,7 +43,7 @@ function hints(view: View): Advice[] {
   }
   if (view.kind === 'State' && view.says === 'broken') {
     return [
-      'A party of the barrier gave up or died. Once all parties have noticed, one of them must call reset().',
+      'A process gave up or died while waiting at the barrier. Once all other participants have noticed, one of them must call reset().',
     ];
   }
   return [];

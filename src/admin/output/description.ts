@@ -119,7 +119,12 @@ function* lockLines(
       ['  Held', sinceText(holder.heldSeconds, holder.since)],
       ['  Session', podLock ? printable(holder.session) : sessionText(holder)],
       ['  Attempt', attemptText(holder)],
-      ['  Delay', delay ? `stays taken for ${durationText(delay)} after its death` : undefined],
+      [
+        '  Delay',
+        delay
+          ? `the lock stays taken for ${durationText(delay)} after this holder dies`
+          : undefined,
+      ],
       ['  Metadata', metadataText(holder)],
       ['  Asked', reason === null ? undefined : `to release it${why}`],
       ['  Fence', holder.fencingToken ?? 'not stored in the Lease yet'],
@@ -321,7 +326,11 @@ function sessionFields(view: SessionView, context: DescribeContext): Field[] {
     ['Void', voidAttempts.map(printable).join(' ') || undefined],
     [
       'Challenge',
-      formatIfSet(view.challenge, (id) => `a waiter asks it to confirm attempt ${printable(id)}`),
+      formatIfSet(
+        view.challenge,
+        (id) =>
+          `a waiter asks this process to confirm that it still uses the lock (attempt ${printable(id)})`,
+      ),
     ],
   ];
 }
@@ -401,7 +410,7 @@ function coloured(state: string): string {
 }
 
 function sinceText(seconds: number | null, moment: string | null): string {
-  if (seconds === null || moment === null) return 'the Lease does not say since when';
+  if (seconds === null || moment === null) return 'the Lease has no start time';
   return `for ${durationText(seconds)}, since ${momentText(moment)}`;
 }
 

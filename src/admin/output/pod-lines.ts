@@ -26,7 +26,12 @@ export function podHolderFields(
   return [
     ['Holder', podText(pod, lockNamespace)],
     ['  Status', printable(status.join(' ')) || undefined],
-    ['  Holds', sessionState === 'blank' ? 'no longer: revoked' : podHoldText(pod) + (left ?? '')],
+    [
+      '  Holds',
+      sessionState === 'blank'
+        ? 'no longer: its session was revoked'
+        : podHoldText(pod) + (left ?? ''),
+    ],
   ];
 }
 

@@ -26,7 +26,7 @@ export function planFields(view: ScheduleView): Fields {
   const { retries, backoffSeconds, paused } = view;
   const limits = [
     formatIfSet(atMostSeconds, (most) => `a run may take at most ${durationText(most)}`) ?? [],
-    atLeastSeconds ? `the next begins ${durationText(atLeastSeconds)} later at the earliest` : [],
+    atLeastSeconds ? `runs start at least ${durationText(atLeastSeconds)} apart` : [],
   ].flat();
   const missed = catchUp === 'last' ? 'the most recent missed run is caught up' : 'skipped';
   const pause = spanText(backoffSeconds ?? 0);

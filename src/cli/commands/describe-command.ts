@@ -13,7 +13,7 @@ The name is the one that applications use, or the name of the Lease. If several
 match, a lock comes first, then an election, then a session. A lock that nobody
 holds or waits for has no Lease, so there is nothing to describe.
 
-'since' is a time on the holder's or waiter's own clock. Ages compare it with
+'since' comes from the holder's or waiter's clock, and ages are computed with
 the API server's clock. A process considers its locks lost when a fifth of the
 TTL is left.
 

@@ -51,7 +51,7 @@ Examples
 
 const EXIT_CODES = plainExitCodesHelp([
   ['71', 'the port cannot be opened'],
-  ['128+n', 'ended at once by a second signal n'],
+  ['128+n', 'a second signal n forced an immediate exit'],
 ]);
 
 export function addOperatorCommand(program: Command): void {
@@ -83,7 +83,7 @@ export function addOperatorCommand(program: Command): void {
     )
     .option(
       '--stuck-after <number>',
-      'report a queue that has not moved for this many ttls; 0 for never',
+      'report a lock as stuck if its waiters make no progress for this many TTLs; 0 disables the report',
       '20',
     );
   addKubeconfigOptions(command)

@@ -189,7 +189,7 @@ export function addRepairCommands(program: Command): void {
   addRepair(
     release,
     RELEASE_MANUAL,
-    [['81', 'nothing was changed: nobody holds the lock, or another attempt does']],
+    [['81', 'nothing was changed: the lock is free, or has a different holder']],
     async () => (await import('../../admin/commands/run-release.ts')).release,
   );
 
@@ -203,7 +203,7 @@ export function addRepairCommands(program: Command): void {
   addRepair(
     revoke,
     REVOKE_MANUAL,
-    [['81', 'nothing was changed: the session ended, or renews again']],
+    [['81', 'nothing was changed: the session has ended, or is being renewed again']],
     async () => (await import('../../admin/commands/run-revoke.ts')).runRevoke,
   );
 

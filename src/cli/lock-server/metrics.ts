@@ -7,7 +7,7 @@ import { registerBuildInfo } from '../../operator/metrics/build-info.ts';
 const TICK_MS = 250;
 
 const GAUGES: readonly (readonly [name: string, of: keyof HostStats, help: string])[] = [
-  ['connections', 'connections', 'Connections of applications.'],
+  ['connections', 'connections', 'Open client connections.'],
   ['clients', 'clients', 'Client processes that are registered with the server.'],
   ['partitions', 'partitions', 'Partitions that this server owns, out of 16.'],
   [
@@ -16,7 +16,7 @@ const GAUGES: readonly (readonly [name: string, of: keyof HostStats, help: strin
     'Partitions that are recovering from a failover. They delay grants until clients have reported the locks that they hold.',
   ],
   ['locks', 'locks', 'Locks that somebody holds or waits for.'],
-  ['entries', 'entries', 'Holders and waiters.'],
+  ['entries', 'entries', 'Current holders and waiters of all locks on this server.'],
 ];
 
 const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: string])[] = [

@@ -61,7 +61,9 @@ function unreadable(
   damage: UnreadableEntry | undefined,
 ): Omit<Presentation, 'state'> {
   const [attempt = ''] = view.unreadableHolders;
-  const what = damage?.by ? `Its entry was edited by ${damage.by} and` : 'The entry of its holder';
+  const what = damage?.by
+    ? `Its holder annotation was edited by ${damage.by} and`
+    : 'Its holder annotation';
   const holder = view.probableHolders.find(({ sessionState }) => sessionState === 'live');
   const lives = holder ? ` ${nameOfProcess(holder)} is alive and probably holds it.` : '';
   return {

@@ -67,7 +67,7 @@ interface Field {
 const FIELDS: Partial<Record<Repair, Field>> = {
   ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
   pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
-  resize: { name: 'permits', label: 'Permits from now on', isNeededForPreview: true },
+  resize: { name: 'permits', label: 'New number of permits', isNeededForPreview: true },
 };
 
 /** The names of the dialog rows whose value is a timestamp. */

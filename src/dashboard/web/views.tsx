@@ -88,8 +88,8 @@ function TerraformSection({ lock }: { lock: NonNullable<Page['terraform']> }) {
       </Section>
       <Section title="Unlock it">
         <p>
-          Only if that run has ended: two runs at once can destroy the state. In the directory of
-          its configuration:
+          Unlock only if that Terraform run has ended: two runs at once can destroy the state. Run
+          this in the directory of its configuration:
         </p>
         <p>
           <Command text={command} />

@@ -34,13 +34,13 @@ export function holderProblem(
   } as const;
   if (lock.server !== undefined) {
     const text =
-      'nothing: the server frees it after a few seconds without a heartbeat from that process';
+      'no action is needed: the lock server frees the lock after a few seconds without a heartbeat from that process';
     return { ...base, remedy: [{ text }] };
   }
   const waiter = lock.queue.find(mayBeAlive);
   if (entry.version > FORMAT_VERSION) {
     const text =
-      'use the version of leasehold that wrote the entry: older versions never change it';
+      'use the version of leasehold that wrote the holder annotation: older versions never change it';
     return {
       ...base,
       kind: 'holder-newer',
@@ -83,7 +83,7 @@ function symptom(liveness: NotLive, { renewedAt, lockDelay }: ObservedEntry, now
     case 'missing':
       return `but its session is missing${delay}`;
     case 'abandoned':
-      return 'but has abandoned that attempt';
+      return 'but has abandoned that lock request';
   }
 }
 

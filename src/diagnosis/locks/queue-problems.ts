@@ -121,12 +121,12 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
         ];
   }
   const text = lock.releaseRequests.has(holder.id)
-    ? `a release was already requested, and is up to ${who}. To request it again`
+    ? `a release was already requested, but ${who} decides whether to release. To request it again`
     : `if ${who} should have finished by now, request a release`;
   return [
     { text, command: releaseCommand(lock, '--ask') },
-    stopProcess('if it hangs, replace its process', holder, lock.namespace),
-    removeHolder('only if it has ended and still holds the lock', lock, holder.id),
+    stopProcess('if the holder hangs, replace it', holder, lock.namespace),
+    removeHolder('only if the holder has exited and still holds the lock', lock, holder.id),
   ];
 }
 
@@ -135,7 +135,7 @@ function endedWaiterStep(lock: ObservedLock, { id, session, liveness }: Observed
     return { text: 'no action is needed: the lock server removes the waiter within seconds' };
   // The process of an abandoned attempt is alive, and may hold other locks.
   return liveness === 'missing' || liveness === 'abandoned'
-    ? removeWaiter('remove its entry', lock, id)
+    ? removeWaiter('remove the waiter from the queue', lock, id)
     : revokeSession(session, lock.namespace);
 }
 
@@ -144,11 +144,11 @@ function unexplainedRemedy({ namespace }: ObservedLock, waiter: ObservedEntry): 
     const text = 'if this persists, check that the operator runs with Pod locks enabled';
     return [{ text, command: ['leasehold', 'doctor', '-n', namespace] }];
   }
-  const text = 'look for failed requests in its log';
+  const text = 'look for failed API requests in the log of the waiter';
   return [
     waiter.pod === null
       ? { text }
       : { text, command: ['kubectl', 'logs', waiter.pod, '-n', namespace] },
-    stopProcess('if there are none, replace its process', waiter, namespace),
+    stopProcess('if no request has failed, replace the waiter', waiter, namespace),
   ];
 }

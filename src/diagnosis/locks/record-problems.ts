@@ -14,10 +14,14 @@ export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
     cause: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${who}`,
     remedy: holder
       ? [
-          stopProcess('stop it first, or the lock could have two holders', holder, namespace),
-          removeHolder('when it has ended', lock, attempt),
+          stopProcess(
+            'stop the holder first, or the lock could have two holders',
+            holder,
+            namespace,
+          ),
+          removeHolder('after the holder has exited, remove its annotation', lock, attempt),
         ]
-      : [removeHolder('find out who wrote it, and then', lock, attempt)],
+      : [removeHolder('find out who wrote the annotation, and then remove it', lock, attempt)],
   };
 }
 

@@ -40,7 +40,7 @@ function waitsForItself(holder: Holder): PodLockProblem | undefined {
   if (!lock.record?.queue.some(isBlocked)) return undefined;
   const text = `remove the label ${LOCK_LABEL} from the Pod template, or remove the lock call from the program`;
   return podProblem('waits-for-itself', pod, {
-    cause: `${holdsText(holder)} by its label, and a process in the Pod waits for the same lock`,
+    cause: `${holdsText(holder)} through its label, and a process in the Pod waits for the same lock, so the Pod blocks itself`,
     remedy: [{ text }, replacePod(pod)],
   });
 }
@@ -102,7 +102,7 @@ function pastItsOption(holder: Holder, now: number): PodLockProblem | undefined 
   if (now - endedAt < REACTION_MS) return undefined;
   return notProcessed(
     pod,
-    `${holdsText(holder)}, although its annotation leasehold.dev/until or leasehold.dev/at-most has ended the hold`,
+    `${holdsText(holder)}, although its annotation leasehold.dev/until or leasehold.dev/at-most should have released it`,
   );
 }
 

@@ -50,7 +50,7 @@ export function rolloutDeadlock(
     holding.find((one) => one.workload?.revision !== blocked.workload?.revision) ?? pod;
   const replicas = [...waiting.filter((other) => areSiblings(pod, other)), ...holding];
   return podProblem('rollout-deadlock', blocked, {
-    cause: `the rolling update of ${workload.kind} ${workload.name} waits for itself: Pod ${blocked.name} cannot become ready while Pod ${blocker.name} of another revision holds lock ${name}`,
+    cause: `the rolling update of ${workload.kind} ${workload.name} is deadlocked: Pod ${blocked.name} cannot become ready while Pod ${blocker.name} of another revision holds lock ${name}`,
     remedy: remedyFor(workload, pod.namespace, replicas),
   });
 }
@@ -125,7 +125,7 @@ function remedyFor(
     case 'StatefulSet':
       return [
         {
-          text: "delete the StatefulSet's Pods, which return at the new revision. To avoid this, run no more replicas than can hold the lock",
+          text: "delete the StatefulSet's Pods, so that they are recreated at the new revision. To avoid this, run no more replicas than can hold the lock",
         },
         {
           text: 'to replace them',

@@ -100,7 +100,7 @@ function notGranted(
     return undefined;
   return notProcessed(
     pod,
-    `lock ${name} is free for ${podText(pod, namespace)}, but is not granted`,
+    `lock ${name} is free for ${podText(pod, namespace)}, but the operator has not granted it`,
   );
 }
 

@@ -49,7 +49,7 @@ export function* keyProblems(workload: Workload): Generator<WorkloadProblem> {
     yield {
       kind: 'missing-label',
       severity: 'warning',
-      cause: 'the gate or options of a Pod lock are set, but no lock is named',
+      cause: 'the scheduling gate or annotations of a Pod lock are set, but no lock is named',
       remedy: [{ text: setLine(`${LOCK_LABEL}: <name>`, `${path}metadata.labels`) }],
     };
   }

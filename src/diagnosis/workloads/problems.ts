@@ -76,7 +76,7 @@ function missingProbe({ path }: Workload): WorkloadProblem {
     kind: 'ready-without-probe',
     severity: 'warning',
     cause:
-      'without a probe, leasehold.dev/until: ready ends the hold as soon as the containers start',
+      'without a probe, leasehold.dev/until: ready releases the lock as soon as the containers start',
     remedy: [{ text: `add a probe, for example ${setLine(line, `${path}spec.containers[0]`)}` }],
   };
 }

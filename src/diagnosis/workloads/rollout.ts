@@ -32,7 +32,7 @@ export function* rolloutProblems(
     kind: 'rollout-deadlock',
     severity: 'warning',
     cause:
-      'a rolling update will deadlock, because it keeps the holder until a Pod that waits for the lock is ready',
+      'a rolling update will deadlock, because the old Pod keeps the lock until the new Pod is ready, and the new Pod needs the lock to start',
     remedy: remedyOf(kind, maxHolders),
   };
 }

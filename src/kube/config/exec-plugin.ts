@@ -135,7 +135,8 @@ function parseCredentials(output: string): ObtainedCredentials | string {
   const token = text(status, 'token');
   const cert = text(status, 'clientCertificateData');
   const key = text(status, 'clientKeyData');
-  if ((cert === undefined) !== (key === undefined)) return 'gave only one of certificate and key';
+  if ((cert === undefined) !== (key === undefined))
+    return 'returned a client certificate without a key, or a key without a certificate';
   if (token === undefined && cert === undefined) return 'gave neither a token nor a certificate';
   const expires = text(status, 'expirationTimestamp');
   const expiresAt = expires === undefined ? undefined : Date.parse(expires);

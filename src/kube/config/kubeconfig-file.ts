@@ -132,7 +132,7 @@ function selectContext(
   if (name === undefined) throw noClusterError(source, 'it has no current-context');
   if (!config.contexts.has(name)) {
     const names = [...config.contexts.keys()].join(', ') || 'none';
-    throw configError(source, `has no context ${name}; it has: ${names}`);
+    throw configError(source, `has no context named ${name}; available contexts: ${names}`);
   }
   const context = itemOf(config, 'contexts', name);
   const named = (section: 'clusters' | 'users', key: 'cluster' | 'user'): Fields => {
@@ -142,9 +142,9 @@ function selectContext(
     if (config[section].has(of)) return itemOf(config, section, of);
     if (given !== undefined) {
       const names = [...config[section].keys()].join(', ') || 'none';
-      throw configError(source, `has no ${key} ${of}; it has: ${names}`);
+      throw configError(source, `has no ${key} named ${of}; available ${section}: ${names}`);
     }
-    throw configError(source, `context ${name} names the ${key} ${of}, which is not there`);
+    throw configError(source, `context ${name} names the ${key} ${of}, which is not defined`);
   };
   const cluster = named('clusters', 'cluster');
   const written = text(cluster, 'server');

@@ -44,13 +44,19 @@ function readContext(object: KubeConfigLike, chosen: string | undefined): Kubeco
   const context = object.getContextObject(name);
   if (!context) {
     const names = object.getContexts().map((one) => one.name);
-    throw configError(SOURCE, `has no context ${name}; it has: ${names.join(', ') || 'none'}`);
+    throw configError(
+      SOURCE,
+      `has no context named ${name}; available contexts: ${names.join(', ') || 'none'}`,
+    );
   }
   const cluster = object.getCluster(context.cluster) as Cluster | null;
   if (!cluster?.server) throw configError(SOURCE, `context ${name} has no cluster with a server`);
   const found: User | null = context.user ? object.getUser(context.user) : { name: 'anonymous' };
   if (!found) {
-    throw configError(SOURCE, `context ${name} names the user ${context.user}, which is not there`);
+    throw configError(
+      SOURCE,
+      `context ${name} names the user ${context.user}, which is not defined`,
+    );
   }
   const { impersonateUser, ...user } = withoutUnused(found);
   const tokenFile = tokenFileOf(user);

@@ -142,7 +142,9 @@ export class Transport implements Requests {
         lane === 'requests' &&
         left <= Math.min(MIN_REMAINING_MS, timeout / 2)
       ) {
-        return notSent('earlier requests of this process took too long');
+        return notSent(
+          'the request was not sent, because earlier requests of this process took too long',
+        );
       }
       return await this.#sendOnce<T>(request, left, refusedCredentials);
     } finally {

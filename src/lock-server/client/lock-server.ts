@@ -147,7 +147,7 @@ class ServerLockBackend implements LockBackend, Granter {
 
 function validateName(name: string): string {
   if (typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH) return name;
-  throw invalid('a name is any string of 1 to 1,024 characters');
+  throw invalid('a name must be a string of 1 to 1,024 characters');
 }
 
 function rejectLockDelay({ lockDelay }: Pick<SemaphoreOptions, 'lockDelay'>): void {

@@ -225,7 +225,7 @@ export class PartitionClient {
       for (const number of lost)
         this.#onLost(
           number,
-          'another server has taken over, and this client did not report the hold in time',
+          'another server has taken over, and this client did not re-register its lock there in time',
         );
       for (const attempt of this.#omitted) this.#finish(attempt, true);
       this.#omitted = [];

@@ -422,6 +422,6 @@ export class Service {
     // Check whether a server may still hold a lock for this session. That is impossible if the client never requested a
     // lock. It is also impossible if the client released all its locks and all connections closed cleanly.
     if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
-    else attempt.abandon('a lock server may still have holds of this session');
+    else attempt.abandon('a lock server may still list this process as a lock holder');
   }
 }

@@ -361,6 +361,6 @@ function parseStoredTerm(lease: Lease): StoredTerm {
   }
   throw new LeaseholdError(
     'UNREADABLE_RECORD',
-    `Lease ${lease.metadata.name} is not the state of a lock server that this version can read: update leasehold, or correct its annotation. Without the Lease two programs could hold the same lock`,
+    `Lease ${lease.metadata.name} is not the state of a lock server that this version can read: update leasehold, or correct its annotation. Do not delete the Lease, or two programs could hold the same lock`,
   );
 }

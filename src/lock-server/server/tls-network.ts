@@ -181,7 +181,7 @@ function limitSockets(server: Server, max: number): void {
 }
 
 function channelOf(socket: TLSSocket, closed: (reason: string) => void): Channel {
-  let reason = 'the other side has ended it';
+  let reason = 'the peer closed the connection';
   socket.setNoDelay(true);
   socket.setKeepAlive(true, KEEP_ALIVE_MS);
   socket.on('error', (error: Error) => (reason = error.message));

@@ -266,7 +266,7 @@ function lost({
   };
   const actor = names[by] ?? by;
   const silence = 'was not renewed for its ttl';
-  const end = 'as its supervisor reported the end of its process';
+  const end = 'because its supervisor reported that the process has exited';
   const [onLock, why] = {
     expired: [
       warning('Expired', `session ${name} of its holder ${silence}; ${next(holders)}`),

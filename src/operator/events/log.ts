@@ -73,7 +73,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.warn({ event, ...fields, pod: pod?.name }, message);
   } else if (report.type === 'orphan') {
     const { namespace, lease, holder, silentMs } = report;
-    const message = `Lease ${lease} names a holder that does not renew; it is left as it is`;
+    const message = `Lease ${lease} is no longer renewed by its holder; the operator does not change it`;
     logger.info({ event, namespace, lease, holder, silentMs }, message);
   } else if (report.type === 'deleted') {
     logger.debug({ event, ...report.session }, `deleted session ${report.session.name}`);

@@ -10,9 +10,11 @@ const RELEASE_TEXTS: Readonly<Record<PodReleaseReason, string | undefined>> = {
   copied: undefined,
   ready: 'the Pod is ready',
   exited: 'the container named in leasehold.dev/until has exited',
-  'at-most': 'its at-most time has passed; the Pod keeps running without the lock',
+  'at-most':
+    'the time limit in leasehold.dev/at-most has passed; the Pod keeps running without the lock',
   'out-of-service': 'its node is unreachable, and has the out-of-service taint',
-  unconfirmed: 'its grace period has passed, although the kubelet did not confirm its end',
+  unconfirmed:
+    'its grace period has passed, although the kubelet did not confirm that its containers have stopped',
 };
 
 /** Returns the Event for a report about a Pod lock. Returns an empty array if the report needs no Event. */

@@ -82,12 +82,12 @@ export class Metrics {
   );
   readonly #labels = this.#counter(
     'leasehold_leader_label_writes_total',
-    'Labels of leaders that were set on Pods or removed.',
+    'Times that the operator added the leader label to a Pod or removed it.',
     { change: ['set', 'removed'] },
   );
   readonly #podWaits = this.#histogram(
     'leasehold_pod_lock_wait_seconds',
-    'From the creation of a Pod until the operator removed its scheduling gate.',
+    'Time from the creation of a Pod until the operator removed its scheduling gate.',
     LONG_BUCKETS,
     NAMESPACE_LABELS,
   );
@@ -261,7 +261,7 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
   );
   counter(
     'leasehold_watch_lists_total',
-    'How often all objects were listed: at the start, and when changes may have been missed.',
+    'Full lists of a watched resource: at startup, and when watch events may have been missed.',
     ['resource'],
     watchSamples(({ lists }) => lists),
   );

@@ -23,7 +23,7 @@ export function observePodLocks(gauge: ComputedMetric, cache: Cache, clock: Cloc
 
   lockGauge(
     'leasehold_pod_lock_holders',
-    'Pods that hold a lock by their label.',
+    'Pods with the label leasehold.dev/lock that hold their lock.',
     ({ record }) => record?.holders.filter(podOfEntry).length ?? 0,
   );
   lockGauge(

@@ -51,9 +51,9 @@ export function holderPatterns(given: readonly string[] = []): readonly RegExp[]
 function pattern(source: string): RegExp {
   const invalidPattern = (why: string): LeaseholdError =>
     invalid(
-      `the holder pattern ${JSON.stringify(source)} ${why}; an example: ^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f-]{36})$`,
+      `--holder-pattern ${JSON.stringify(source)} ${why}; it must extract the Pod name from the holderIdentity of a Lease, for example: ^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f-]{36})$`,
     );
-  if (!source.includes('(?<pod>')) throw invalidPattern('has no group named pod');
+  if (!source.includes('(?<pod>')) throw invalidPattern('has no capture group (?<pod>...)');
   try {
     return new RegExp(source, 'u');
   } catch (error) {

@@ -97,7 +97,9 @@ export class Campaign {
       }
       const won = this.#recognizeWin(this.#view.state()?.lease);
       if (won) return won;
-      throw new LeaseholdError('ABORTED', 'the campaign was aborted', { cause: signal.reason });
+      throw new LeaseholdError('ABORTED', 'the campaign for leadership was aborted', {
+        cause: signal.reason,
+      });
     } finally {
       unsubscribe();
       unfollow();

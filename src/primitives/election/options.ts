@@ -104,7 +104,10 @@ function timesOf(options: ElectionOptions) {
   const renewDeadline = milliseconds(options.renewDeadline ?? '10s', 'renewDeadline');
   const retryPeriod = milliseconds(options.retryPeriod ?? '2s', 'retryPeriod');
   const unsafe = (inequality: string, why: string): LeaseholdError =>
-    new LeaseholdError('UNSAFE_CONFIGURATION', `${inequality} does not hold: ${why}`);
+    new LeaseholdError(
+      'UNSAFE_CONFIGURATION',
+      `the election requires ${inequality}: otherwise ${why}`,
+    );
   if (leaseDuration <= renewDeadline) {
     throw unsafe(
       `leaseDuration (${String(leaseDuration)} ms) > renewDeadline (${String(renewDeadline)} ms)`,
@@ -114,10 +117,10 @@ function timesOf(options: ElectionOptions) {
   if (renewDeadline <= retryPeriod * JITTER_FACTOR) {
     throw unsafe(
       `renewDeadline (${String(renewDeadline)} ms) > ${String(JITTER_FACTOR)} x retryPeriod (${String(retryPeriod)} ms)`,
-      'a single lost renewal would end the term',
+      'a single failed renewal would end the leadership',
     );
   }
-  if (retryPeriod < 1) throw unsafe('retryPeriod >= 1 ms', 'it would renew without pause');
+  if (retryPeriod < 1) throw unsafe('retryPeriod >= 1 ms', 'the leader would renew in a busy loop');
   return { leaseSeconds, leaseDuration, renewDeadline, retryPeriod };
 }
 
@@ -141,7 +144,7 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
   }
   if (healthTimeout !== undefined && health === undefined) {
     throw invalid(
-      'healthTimeout needs health, the option with the health check function: set both or neither',
+      'healthTimeout is set without a health check: set the option health, or remove healthTimeout',
     );
   }
   const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');

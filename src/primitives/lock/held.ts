@@ -5,7 +5,7 @@ import { registerHold } from '../../util/task-tracker.ts';
 import type { Attempt } from './context.ts';
 import type { ProcessHold } from './process-hold.ts';
 
-const NOT_A_WRITE = 'only a write hold can be downgraded: pass the result of write.acquire()';
+const NOT_A_WRITE = 'only a held write lock can be downgraded: pass the result of write.acquire()';
 
 /**
  * A placeholder for the promise of the application's work. It is used for locks from `acquire()`, because only `run()`
@@ -267,7 +267,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#end('lost');
     this.#loss = new LeaseholdError(
       'EXPIRED',
-      `lock ${this.name} was held for as long as atMost allows, and others can get it; stop the work that it protects`,
+      `lock ${this.name} has reached its maximum hold time (atMost), and others can get it; stop the work that it protects`,
     );
     const { observe, eventFields } = this.#entry;
     observe({ type: 'expired', ...eventFields, fence: this.fence, heldMs: this.#heldMs });

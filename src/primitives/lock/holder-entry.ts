@@ -27,7 +27,8 @@ const NOTIFY_SUPERVISOR_AFTER_MS = 100;
 const MAX_CONSECUTIVE_TURNS = 16n;
 const VERIFY_RETRY_MS = 1_000;
 const MAX_TURNS = 65_535n;
-const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
+const REMOVED =
+  'this process is no longer listed as a holder: somebody deleted or edited the Lease';
 
 /**
  * The annotation that makes this process a holder in a lock's Lease. One or more callers hold the lock through this

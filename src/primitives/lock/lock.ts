@@ -184,7 +184,7 @@ export class Lock {
     if (reentrant) return reentrantHold(outer);
     throw new LeaseholdError(
       'REENTRANT',
-      `lock ${this.name} is already held by an enclosing run(), so this call would wait for itself: pass the outer hold along, or set reentrant: true`,
+      `lock ${this.name} is already held by an enclosing run(), so this call would wait for itself: reuse the lock of the outer run(), or set reentrant: true`,
     );
   }
 

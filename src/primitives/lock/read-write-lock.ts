@@ -55,7 +55,7 @@ export class ReadWriteLock {
       return held.downgrade();
     }
     throw invalid(
-      `the hold to downgrade does not belong to lock ${this.name}: pass the result of its write.acquire()`,
+      `the argument of downgrade() does not belong to lock ${this.name}: pass the result of its write.acquire()`,
     );
   }
 }

@@ -66,7 +66,7 @@ export async function release(
     if (end === 'absent') await settleEmpty(target);
     return true;
   } catch (error) {
-    if (!session.isDeleted) attempt.abandon('its release is refused');
+    if (!session.isDeleted) attempt.abandon('the API server rejected the release of the lock');
     if (isLeaseholdError(error)) return false;
     throw error;
   }

@@ -133,7 +133,7 @@ export class Semaphore {
       return { what: `a permit of ${this.name}`, weight: permits };
     }
     throw invalid(
-      `permits has to be a whole number from 1 to ${String(this.permits)}, the size of ${this.name}: it is ${String(permits)}`,
+      `cannot acquire ${String(permits)} permits of semaphore ${this.name}: request a whole number from 1 to ${String(this.permits)}`,
     );
   }
 }

@@ -197,7 +197,7 @@ async function writeRunStart(
     if (!entered) {
       attempt.leave();
       if (!isDoubtful || (await rollBack(target, record, attempt, signal))) attempt.gone();
-      else attempt.abandon('it is unknown whether its run has begun');
+      else attempt.abandon('it is unknown whether the start of the job was recorded in the Lease');
     }
   }
   return entered && { attempt, run, record: entered, sentAt };

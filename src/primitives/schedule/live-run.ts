@@ -119,7 +119,7 @@ export class LiveRun implements ScheduledRun {
     if (!this.#begun.attempt.session.valid) {
       return new LeaseholdError(
         'LOST',
-        `the run of ${this.name} was lost with the session of its process: stop its work, as another run may begin`,
+        `the run of ${this.name} is no longer exclusive, because this process lost its session (heartbeat Lease): stop its work, as another run may begin`,
       );
     }
     if (this.#clock.now() < this.#until) return undefined;

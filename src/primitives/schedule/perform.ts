@@ -84,7 +84,8 @@ async function finish(
   } finally {
     // If the record may still list the run, mark the attempt as abandoned, so that other processes can start the next
     // run.
-    if (isWritten === undefined) attempt.abandon('its end could not be recorded in the Lease');
+    if (isWritten === undefined)
+      attempt.abandon('the end of the run could not be recorded in the Lease');
     else attempt.gone();
   }
 }

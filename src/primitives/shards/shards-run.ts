@@ -148,8 +148,12 @@ export class ShardsRun {
     for (const [shard, worker] of this.#workers) {
       if (mine.has(shard)) worker.keep();
       else if (!isCountAgreed)
-        worker.end(this.#aborted('an older member uses a different shard count'));
-      else worker.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
+        worker.end(this.#aborted('a process that joined earlier uses a different shard count'));
+      else
+        worker.move(
+          this.#aborted(`shard ${String(shard)} was reassigned to another process`),
+          isMember,
+        );
     }
     const isAlone = mine.size === this.#count;
     if (this.#options.hasClients && isAlone) this.#startupDelay.abort();
@@ -208,7 +212,7 @@ export class ShardsRun {
 
   #stopReason({ reason }: AbortSignal): LeaseholdError {
     if (isLeaseholdError(reason)) return reason;
-    return this.#aborted('the run ends', reason);
+    return this.#aborted('run() is stopping', reason);
   }
 
   #aborted(why: string, cause?: unknown): LeaseholdError {

@@ -197,7 +197,7 @@ export class AllShards {
     }
     if (shards.count === count) return shards;
     throw invalid(
-      `this process has already declared ${name} with ${String(shards.count)} shards: it cannot change the count to ${String(count)}`,
+      `this process has already declared ${name} with ${String(shards.count)} shards: pass the same count in every call, not ${String(count)}`,
     );
   }
 

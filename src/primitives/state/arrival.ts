@@ -82,7 +82,8 @@ export class Arrival {
       attempt.gone();
       return joined !== undefined;
     } catch (error) {
-      if (this.#mayBeRecorded) attempt.abandon('it is unknown whether it has arrived');
+      if (this.#mayBeRecorded)
+        attempt.abandon('it is unknown whether the barrier has counted this process');
       else attempt.gone();
       throw error;
     } finally {
@@ -165,7 +166,11 @@ export class Arrival {
     } catch (error) {
       // This party gives up, so mark the barrier as broken. That has no effect if all parties have already arrived.
       await this.#break(id, joined).catch((cause: unknown) => {
-        throw unknownOutcome(this.#name, 'the arrival could not be withdrawn', cause);
+        throw unknownOutcome(
+          this.#name,
+          'this process could not remove itself from the barrier',
+          cause,
+        );
       });
       this.#mayBeRecorded = false;
       const { state } = await this.#cell.read(new AbortController().signal);

@@ -125,7 +125,7 @@ export function outcomeFor(
 export function brokenBarrier(name: string): LeaseholdError {
   return new LeaseholdError(
     'BROKEN',
-    `barrier ${name} is broken: a party gave up or died while others waited, or it was reset; when all parties know that, start again with reset()`,
+    `barrier ${name} is broken: a participant gave up or died while others waited, or the barrier was reset; when all participants have noticed, start again with reset()`,
   );
 }
 

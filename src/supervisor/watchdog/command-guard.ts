@@ -262,7 +262,9 @@ function exitCodeOf(
       return notStarted(command, ending);
     case 'ended':
       if (ending.leftovers) {
-        printMessage('ended what the command had left running, before releasing the lock');
+        printMessage(
+          'terminated the processes that the command had left running, before releasing the lock',
+        );
       }
       return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
     case 'terminated':

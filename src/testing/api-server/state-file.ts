@@ -25,7 +25,7 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
   const state = JSON.parse(text) as Partial<Omit<ApiServerState, 'format'>> & { format?: unknown };
   const { format, store, tokenKey, certificate } = state;
   if ((format !== 1 && format !== 2) || !store || tokenKey === undefined || !certificate) {
-    throw new Error('it is no state of leasehold dev');
+    throw new Error('it is not a state file of leasehold dev');
   }
   const revision = revisionToJson(revisionFromJson(store) + SKIPPED_VERSIONS);
   return { format: 1, store: { ...store, ...revision }, tokenKey, certificate };

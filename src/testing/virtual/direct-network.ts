@@ -27,7 +27,7 @@ export class DirectNetwork {
         const channel = this.#channel(pipe, near, far);
         soon(() => {
           if (!server || server.host.state === 'crashed' || this.#isCut(pipe)) {
-            host.run(() => listener.closed('nobody answers there'));
+            host.run(() => listener.closed('no server responds at that address'));
             return;
           }
           this.#pipes.add(pipe);

@@ -125,5 +125,5 @@ test('elect --http prints a one-line error if the address is in use', async () =
   const ended = await fixture().run('elect', 'nothing', '--http', `127.0.0.1:${String(port)}`);
   server.close();
   expect(ended).toMatchObject({ code: 71, output: '' });
-  expect(ended.errors).toMatch(/^leasehold: cannot serve at this address .*EADDRINUSE.*\n$/);
+  expect(ended.errors).toMatch(/^leasehold: cannot listen on this address .*EADDRINUSE.*\n$/);
 });

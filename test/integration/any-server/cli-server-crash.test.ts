@@ -55,7 +55,7 @@ test('a lock server whose port is in use exits, and is not restarted', async () 
   other.close();
   expect({ code, errors }).toEqual({
     code: 71,
-    errors: expect.stringMatching(/^leasehold: cannot serve at this address .*\n$/) as string,
+    errors: expect.stringMatching(/^leasehold: cannot listen on this address .*\n$/) as string,
   });
 });
 

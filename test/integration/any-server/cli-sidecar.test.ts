@@ -228,7 +228,7 @@ describe('the sidecar rejects', () => {
   test('a --port that is already in use', async () => {
     const ended = await fixture().run('sidecar', '--port', sidecar.port);
     expect(ended).toMatchObject({ code: 71, output: '' });
-    expect(ended.errors).toMatch(/^leasehold: cannot serve at this address .*EADDRINUSE.*\n$/);
+    expect(ended.errors).toMatch(/^leasehold: cannot listen on this address .*EADDRINUSE.*\n$/);
   });
 });
 

@@ -103,7 +103,9 @@ describe('leasehold exec', () => {
     const program = fixture().start('exec', 'leftovers', '--', 'sh', '-c', script);
     const { code, output, errors } = await program.finished;
     expect(code).toBe(5);
-    expect(errors).toMatch(/^leasehold: ended what the command had left running.*\n$/);
+    expect(errors).toMatch(
+      /^leasehold: terminated the processes that the command had left running.*\n$/,
+    );
     expect(isAlive(Number(/pid (\d+)/.exec(output)?.[1]))).toBe(false);
   });
 

@@ -117,6 +117,6 @@ describe('leasehold operator --leader-label', () => {
     const words = ['operator', '--holder-pattern', '^(.+)$', '--port', '0'];
     const refused = await Program.start(words, fixture().environment).finished;
     expect(refused.code).toBe(64);
-    expect(refused.errors).toContain('has no group named pod');
+    expect(refused.errors).toContain('has no capture group (?<pod>...)');
   });
 });

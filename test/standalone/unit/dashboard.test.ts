@@ -179,7 +179,7 @@ describe("the dashboard's problem list", () => {
         state: 'blocked',
         since: at,
         sentence:
-          'Its entry was edited by kubectl-edit and cannot be read. The lock cannot be acquired.',
+          'Its holder annotation was edited by kubectl-edit and cannot be read. The lock cannot be acquired.',
         action: { repair: 'take', target: 'rebuild', attempt: '0a-1' },
       },
     ]);

@@ -211,9 +211,9 @@ describe('the Lease check', () => {
     expect(blocked(1)).toMatchObject({
       message: containing('web-1 probably holds it, and is alive'),
       remedy:
-        'stop it first, or the lock could have two holders: end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n ns',
+        'stop the holder first, or the lock could have two holders: end web-1; after the holder has exited, remove its annotation: leasehold release x --force --attempt 0a-1 -n ns',
     });
-    expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
+    expect(blocked(60)?.remedy).toMatch(/^find out who wrote the annotation/);
   });
 
   it('suggests commands with the name of the Lease, which needs no quotes', () => {
@@ -319,7 +319,7 @@ describe('the check for stuck objects', () => {
       for (const last of [done, undefined]) {
         expect(stuck(job(500, last, {}))).toMatchObject(HEALTHY);
         expect(stuck(job(700, last, {}))).toMatchObject([
-          { message: 'job report is paused, and has skipped its ticks for 10m' },
+          { message: 'job report is paused, and has skipped its scheduled runs for 10m' },
         ]);
       }
       expect(stuck(job(700, done, { by: 'mia', reason: 'migration 42' }))).toMatchObject([
@@ -417,7 +417,7 @@ describe('the lock server check', () => {
     expect(recoveryOf('orders', [healthy, began(9), began(10)], AT)).toMatchObject({
       level: 'warning',
       message: expect.stringMatching(/^2 of 16 partitions .* for 10s so far/) as string,
-      remedy: expect.stringMatching(/^nothing: /) as string,
+      remedy: expect.stringMatching(/^no action is needed: /) as string,
     });
     expect(recoveryOf('orders', [began(300)], AT)?.remedy).toMatch(/^check the logs/);
   });
@@ -505,7 +505,7 @@ describe('the guard check', () => {
     expect(judged([PART], '').level).toBe('warning');
     expect(judged(all, 'enforced')).toMatchObject({
       level: 'warning',
-      message: containing('nothing is refused'),
+      message: containing('no write is rejected'),
     });
     expect(judged(all, '')).toMatchObject({ level: 'info', data: { installed: false } });
     expect(judged(undefined, '').data).toMatchObject({ installed: null });

@@ -241,7 +241,10 @@ describe('an unusable exec plugin', () => {
     ['echo []', /printed no ExecCredential with a status$/],
     [`echo '{ "kind": "Status" }'`, /printed no ExecCredential of client.authentication.k8s.io/],
     [printed({}), /gave neither a token nor a certificate$/],
-    [printed({ clientKeyData: 'k' }), /gave only one of certificate and key$/],
+    [
+      printed({ clientKeyData: 'k' }),
+      /returned a client certificate without a key, or a key without a certificate$/,
+    ],
     [printed({ token: 't', expirationTimestamp: 'soon' }), /is not a time$/],
   ])('fails with a specific message for the script %s', async (text, message) => {
     await expect(access(script(text))).rejects.toThrow(message);

@@ -103,8 +103,8 @@ describe('a lock, semaphore or group', () => {
       '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waits.',
       '  If train-9pl2c should have finished by now, request a release:',
       '  leasehold release config --ask -n ns',
-      '  If it hangs, replace its process: end train-9pl2c.',
-      '  Only if it has ended and still holds the lock:',
+      '  If the holder hangs, replace it: end train-9pl2c.',
+      '  Only if the holder has exited and still holds the lock:',
       '  leasehold release config --force --attempt 5e0c44aa-2 -n ns',
     ]);
     const soon = lock('config', [reader('b', 90)], [['c', 9]]);
@@ -136,8 +136,8 @@ describe('a lock, semaphore or group', () => {
   it('gets advice in `leasehold describe` if the first waiter does not acquire the free lock', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
       '  Cause: the queue of lock disk has not moved for 50s: no holder blocks train-9pl2c, but it does not take the lock, and the reason is unknown.',
-      '  Look for failed requests in its log.',
-      '  If there are none, replace its process: end train-9pl2c.',
+      '  Look for failed API requests in the log of the waiter.',
+      '  If no request has failed, replace the waiter: end train-9pl2c.',
     ]);
   });
 

@@ -80,7 +80,7 @@ describe('the view of a schedule', () => {
       'Namespace   ns',
       'State       idle',
       'When        0 3 * * * Europe/Berlin',
-      'Limits      a run may take at most 10m; the next begins 30s later at the earliest',
+      'Limits      a run may take at most 10m; runs start at least 30s apart',
       'Missed      skipped',
       'Next        in 16h, at 2026-11-22 02:00:00Z',
       '',

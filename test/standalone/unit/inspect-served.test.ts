@@ -69,6 +69,6 @@ describe('the view of a lock on a lock server', () => {
     const reported = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
     const { text } = shown({ ...reported, queue: [], waiting: 0 });
     expect(text).toMatch(/^State +missing$/m);
-    expect(text).toMatch(/^ {2}Nothing: the server frees it/m);
+    expect(text).toMatch(/^ {2}No action is needed: the lock server frees the lock/m);
   });
 });

@@ -148,8 +148,8 @@ describe('the output of leasehold describe', () => {
     const view = { ...lock, queue: [noted, waiter] };
     expect(after(/^ {2}# /, lines(view, 80)).slice(0, 5)).toEqual([
       `  1  ${OTHER}  5s      overdue  -12s      5e0c44aa-1`,
-      '     void: its process has abandoned it',
-      '     challenged: a waiter asks its process to confirm it',
+      '     void: its process has abandoned this lock request',
+      '     challenged: a waiter asks whether this lock request is still active',
       '     written by a newer leasehold (format 2), so this one never changes it',
       `  2  ${OTHER}  5s      overdue  -12s      5e0c44aa-1`,
     ]);

@@ -149,7 +149,7 @@ describe('the view of a lock', () => {
     ]);
     expect(
       described(snapshotOf(lock('lock', { 'holder/aa-1': 'v=0' }), session('s-aa'))).join(''),
-    ).toMatch(/probably holds it, and is alive. +Stop it first/);
+    ).toMatch(/probably holds it, and is alive. +Stop the holder first/);
     const queue = lockView(lock('lock', { ...held, 'queue/bb-1': '?' }), session('s-aa'));
     expect(queue).toMatchObject({ state: 'held', unreadableQueue: ['bb-1'] });
   });

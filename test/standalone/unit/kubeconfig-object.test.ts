@@ -273,7 +273,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
       userWithPlugin().user,
     );
     await expect(openCluster({ kubeconfig, context: 'x' })).rejects.toEqual(
-      failure('CONFIGURATION', /has no context x; it has: loaded-context$/),
+      failure('CONFIGURATION', /has no context named x; available contexts: loaded-context$/),
     );
     await expect(openCluster({ kubeconfig })).rejects.toEqual(
       failure('CONFIGURATION', /exec plugin gives no credentials: .*No such file/),

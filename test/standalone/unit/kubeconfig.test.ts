@@ -267,10 +267,10 @@ describe('an invalid kubeconfig', () => {
     ['a: [', /is not YAML: .* in line \d+$/],
     ['- a', /is not a kubeconfig/],
     ['', /it has no current-context: set KUBECONFIG/],
-    ['current-context: x', /has no context x; it has: none/],
+    ['current-context: x', /has no context named x; available contexts: none/],
     [
       '{ current-context: a, contexts: [{ name: a, context: { cluster: c } }] }',
-      /context a names the cluster c, which is not there/,
+      /context a names the cluster c, which is not defined/,
     ],
     [
       '{ current-context: a, contexts: [{ name: a, context: {} }] }',

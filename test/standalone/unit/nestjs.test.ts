@@ -363,7 +363,9 @@ describe('@Scheduled', () => {
     await expect(start('c', Reports, Others)).rejects.toThrow(/Others\.write: another method has/);
     Injectable({ scope: Scope.REQUEST })(Others);
     await expect(start('a', Reports, Same)).rejects.toThrow(/Same\.clean: another method has/);
-    await expect(start('b', Others)).rejects.toThrow(/Others\.write: a provider with a scope/);
+    await expect(start('b', Others)).rejects.toThrow(
+      /Others\.write: a request-scoped or transient provider/,
+    );
   });
 });
 

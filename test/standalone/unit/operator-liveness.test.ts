@@ -82,7 +82,7 @@ describe('the liveness probe fails after five minutes', () => {
     intercept(leader.requests, never);
     await world.gated('job');
     expect(await probeFor(4)).toEqual([]);
-    expect(await probeFor(2)).toEqual(['a request has not ended at its timeout']);
+    expect(await probeFor(2)).toEqual(['an API request is still pending after its timeout']);
   });
 
   it('if a watch neither receives data nor fails', async () => {

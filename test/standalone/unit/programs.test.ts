@@ -182,7 +182,7 @@ it('--user and --cluster select entries of the kubeconfig', async () => {
   expect((await run('ls', '--cluster', 'wrong')).code).toBe(69);
   const { code, errors } = await run('ls', '--cluster', 'missing');
   expect(code).toBe(78);
-  expect(errors).toContain('has no cluster missing; it has: wrong, right');
+  expect(errors).toContain('has no cluster named missing; available clusters: wrong, right');
 });
 
 it('a request times out after --request-timeout', async () => {

@@ -24,7 +24,7 @@ test.each([
   [403, 'exceeded quota: q, requested: count/leases=1', 'rejected by ResourceQuota q '],
   [403, 'status unknown for quota: q, resources: count/leases', 'rejected by ResourceQuota q '],
   [403, 'violates PodSecurity "restricted:latest"', 'rejected by admission control'],
-  [403, 'unable to validate against any security context constraint', 'no missing permission'],
+  [403, 'unable to validate against any security context constraint', 'no missing RBAC permission'],
 ])('the rejection %i `%s` is not blamed on a Role', (status, text, expected) => {
   const { message, code } = errorOf(refused(status, '', text), 'try');
   expect(message).toContain(expected);

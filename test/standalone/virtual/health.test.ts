@@ -25,7 +25,7 @@ describe('a candidate with a health check', () => {
     [
       'throws a value that cannot be converted to a string',
       () => Promise.reject(Object.create(null) as Error),
-      'cannot be told',
+      'cannot be converted to a string',
     ],
     ['never returns', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
     ['returns a value other than true', () => 'yes' as unknown as boolean, 'did not return true'],

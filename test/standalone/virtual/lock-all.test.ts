@@ -49,7 +49,7 @@ describe('lockAll', () => {
     expect(Object.keys(held.fences)).toEqual(['x']);
     await time.settled(held.release());
     expect(() => a.locks.lockAll([])).toThrow(/at least one/);
-    expect(() => a.locks.lockAll(['x', ''])).toThrow(/a name is/);
+    expect(() => a.locks.lockAll(['x', ''])).toThrow(/a name must be/);
   });
 
   it('accepts names such as __proto__ and constructor', async () => {

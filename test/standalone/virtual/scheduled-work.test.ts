@@ -322,7 +322,7 @@ describe('the callback of a job', () => {
     ['undefined', undefined, 'undefined'],
     ['a text', 'no paper', 'no paper'],
     ['a frozen object', Object.freeze({ no: 'paper' }), '[object Object]'],
-    ['an object without toString', Object.create(null), 'cannot be told'],
+    ['an object without toString', Object.create(null), 'cannot be converted to a string'],
     ['a symbol', Symbol('paper'), 'Symbol(paper)'],
     [
       'an error whose message cannot be read',
@@ -331,7 +331,7 @@ describe('the callback of a job', () => {
           throw new Error('no paper');
         },
       }),
-      'cannot be told',
+      'cannot be converted to a string',
     ],
     ['an error whose message is not a string', Object.assign(new Error(), { message: 7 }), '7'],
   ])(

@@ -342,7 +342,10 @@ async function take({ time }: ServerWorld, by: VirtualProcess): Promise<void> {
 
 it.each([
   ['connected', []],
-  ['between two connections', [{ why: 'a lock server may still have holds of this session' }]],
+  [
+    'between two connections',
+    [{ why: 'a lock server may still list this process as a lock holder' }],
+  ],
 ])(
   'a client that closes while %s counts only a sent goodbye as acknowledged',
   async (state, abandoned) => {

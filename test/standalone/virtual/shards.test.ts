@@ -147,7 +147,7 @@ describe('shards', () => {
     expect(tracker.longestIdle).toBeLessThan(50);
     expect(tracker.reasons).toHaveLength(moved.length);
     expect(tracker.reasons[0]).toMatchObject({ code: 'ABORTED' });
-    expect(String(tracker.reasons[0])).toContain('goes to another member');
+    expect(String(tracker.reasons[0])).toContain('was reassigned to another process');
   });
 
   it('of a leaving member move to the others, each with a short handover', async () => {
@@ -283,7 +283,11 @@ describe('shards', () => {
 
   it.each([
     ['an error', new Error('no such table'), 'no such table'],
-    ['a value without toString', Object.create(null), 'what was thrown cannot be told'],
+    [
+      'a value without toString',
+      Object.create(null),
+      'the thrown value cannot be converted to a string',
+    ],
   ])(
     'restart their work with increasing backoff after it throws %s',
     async (_, thrown, message) => {

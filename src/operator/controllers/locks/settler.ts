@@ -127,7 +127,7 @@ export class Settler {
     const result = this.#settle(lock)
       .then(() => true)
       .catch((error: unknown) => {
-        const what = `settle lock ${lock.name} in namespace ${lock.namespace}`;
+        const what = `update the holders and waiters of lock ${lock.name} in namespace ${lock.namespace}`;
         this.#context.report({ type: 'failed', what, error });
         return false;
       })

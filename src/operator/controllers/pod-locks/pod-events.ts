@@ -115,7 +115,10 @@ export class PodEvents {
       const mayKnow = !lock || isHolder || kind === 'other-gate' || this.#hasAccess(pod, lock);
       if (mayKnow) yield about(pod, cause);
       else if (kind === 'permits-disagree')
-        yield about(pod, `other users of lock ${lock.name} state other permits`);
+        yield about(
+          pod,
+          `other users of lock ${lock.name} are configured with a different number of permits`,
+        );
     }
     // Users inspect the Pod that does not start, so it also gets the problem of its holder.
     const next = isHolder && lock?.waiting.find((one) => this.#hasAccess(one, lock));

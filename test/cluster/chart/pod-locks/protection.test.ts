@@ -147,7 +147,7 @@ describe('kubectl delete lease', () => {
   test('is rejected for the lock of a Pod, and both commands of the message free the lock', async () => {
     const [first, second] = [await contended(), await contended()];
     await site.kubectl(
-      ...argumentsAfter('end the hold: kubectl', await rejected(first, 'database')),
+      ...argumentsAfter('release the lock: kubectl', await rejected(first, 'database')),
     );
     await untilUngated(first, 'waiter');
     await runPlugin(await rejected(second, 'database'));
