@@ -43,7 +43,7 @@ export function addClusterOptions(command: Command): Command {
     )
     .addOption(new Option('--as-uid <uid>', 'impersonate this UID').hideHelp())
     .addOption(
-      new Option('--request-timeout <duration>', 'how long a request may take').hideHelp(),
+      new Option('--request-timeout <duration>', 'timeout of each API request').hideHelp(),
     );
 }
 

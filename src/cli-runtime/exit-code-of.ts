@@ -23,7 +23,7 @@ export function notStarted(
 export function reasonOf(signal: AbortSignal): string {
   const reason: unknown = signal.reason;
   if (isLeaseholdError(reason)) return reason.message.replace(/; stop .*$/, '');
-  return 'it was not renewed in time';
+  return 'the lock or leadership was not renewed in time';
 }
 
 export class Failure extends Error {

@@ -103,7 +103,7 @@ function comparable(settings: ElectionSettings) {
 
 function conflictingOptionsError(name: string, options: readonly string[]): LeaseholdError {
   return invalid(
-    `this client already has election ${name} with another ${options.join(', ')}: set its options in only one place, before it campaigns`,
+    `this client already has election ${name} with another ${options.join(', ')}: set the options of an election in only one place, before you call run() or acquire()`,
   );
 }
 

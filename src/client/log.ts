@@ -25,7 +25,7 @@ const LINES = {
     'session-ended': (event) =>
       `session ${event.session} ended${event.deleted ? '' : ', its revoked Lease remains'}`,
     waiting: (event) =>
-      `waiting for lock ${event.lock} behind ${String(event.position)} in the queue`,
+      `waiting for lock ${event.lock} behind ${String(event.position)} other(s) in the queue`,
     acquired: (event) => `acquired lock ${event.lock}`,
     granted: (event) => `granted lock ${event.lock} to ${event.to}`,
     released: (event) => `released lock ${event.lock}`,
@@ -45,17 +45,17 @@ const LINES = {
       `this process was asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
     doubt: (event) =>
       `it is unknown whether the ${event.request} request for lock ${event.lock} took effect on the API server`,
-    void: (event) => `this process abandoned its request ${event.attempt}: ${event.why}`,
+    void: (event) => `this process abandoned its lock request ${event.attempt}: ${event.why}`,
     challenge: (event) =>
       `asked session ${event.session} to confirm that it holds lock ${event.lock}`,
-    'server-answers': (event) => `lock server ${event.server} answers`,
+    'server-answers': (event) => `lock server ${event.server} is responding`,
     leading: (event) => `leading ${event.election}`,
     'resign-requested': (event) =>
       `this process was asked to resign leadership of ${event.election}`,
     'leadership-released': (event) => `resigned leadership of ${event.election}`,
     preempting: (event) =>
       `asked ${event.leader} to hand ${event.election} over, because this candidate has a higher priority`,
-    healthy: (event) => `this process is healthy again, and may lead election ${event.election}`,
+    healthy: (event) => `this process is healthy again, and can lead election ${event.election}`,
     'leader-changed': (event) => `leader of ${event.election}: ${event.leader ?? 'nobody'}`,
     'run-began': (event) =>
       `started the run of ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
@@ -65,7 +65,7 @@ const LINES = {
     'member-joined': (event) => `joined group ${event.group}`,
     'member-left': (event) => `left group ${event.group}`,
     'shards-assigned': (event) =>
-      `got ${String(event.assigned)} of the ${String(event.count)} shards of ${event.shards}, with ${String(event.members)} members`,
+      `got ${String(event.assigned)} of the ${String(event.count)} shards of ${event.shards}, which are spread over ${String(event.members)} members`,
   } satisfies Partial<Texts>,
   /** Conditions that may need attention. */
   warn: {
@@ -90,7 +90,7 @@ const LINES = {
     'leadership-warning': (event) =>
       `the renewal of ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
     'duration-differs': (event) =>
-      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or two may lead at once`,
+      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or there could be two leaders at once`,
     unhealthy: (event) => `not healthy, so not a candidate for ${event.election}: ${event.detail}`,
     'tick-missed': (event) =>
       `${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,

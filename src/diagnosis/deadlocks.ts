@@ -40,7 +40,7 @@ export function diagnoseCycle(
     (member) =>
       `${processName(member)} holds ${member.holds.name} and waits for ${member.waitsFor.name}`,
   );
-  const text = 'replace only one of these processes, and the others can continue';
+  const text = 'stop only one of these processes, and the others can continue';
   return {
     kind: 'deadlock',
     severity: proof === 'possible' ? 'warning' : 'bad',

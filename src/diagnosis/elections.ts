@@ -20,11 +20,11 @@ export function diagnoseElection(election: ObservedElection): Problem<'no-leader
       cause: `election ${name} has no leader: ${leader ?? 'it'} renewed ${durationText(renewedAgoSeconds ?? 0)} ago, and no candidate takes over`,
       remedy: [
         {
-          text: 'check whether a candidate runs',
+          text: 'check whether any candidate is running',
           command: ['kubectl', 'get', 'pods', '-n', namespace],
         },
         {
-          text: 'only if the application was removed permanently',
+          text: 'only if the application was removed permanently, delete the Lease',
           command: ['kubectl', 'delete', 'lease', lease, '-n', namespace],
         },
       ],

@@ -51,7 +51,7 @@ function paused({ name, namespace, pausing }: ObservedJob, duration?: string): E
     cause: `job ${name} is paused${details && ` (${details})`}${skipped}`,
     remedy: [
       {
-        text: 'if the pause is no longer needed',
+        text: 'to resume the job',
         command: ['leasehold', 'resume', name, '-n', namespace],
       },
     ],
@@ -64,7 +64,7 @@ function failing({ name, namespace, last }: ObservedJob): Explanation {
     remedy: [
       { text: `find the reason in the log of ${last?.process ?? 'its process'}` },
       {
-        text: 'when it is fixed, run the job',
+        text: 'when the cause is fixed, run the job',
         command: ['leasehold', 'trigger', name, '-n', namespace],
       },
     ],

@@ -24,11 +24,11 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
       {
         kind: 'no-server',
         severity: 'bad',
-        cause: `no server of ${name} runs: applications wait for its locks`,
+        cause: `lock server ${name} is not running: applications wait for its locks`,
         remedy: [
-          { text: 'check why its Pods are not running', command: show },
+          { text: 'check why the Pods of the lock server are not running', command: show },
           {
-            text: `only if it was uninstalled permanently: delete the Leases whose names begin with ${lease}`,
+            text: `only if the lock server was uninstalled permanently: delete the Leases whose names begin with ${lease}`,
           },
         ],
       },
@@ -39,10 +39,10 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
     problems.push({
       kind: 'partitions-unserved',
       severity: 'warning',
-      cause: `${String(partsWithoutServer.length)} of ${String(parts)} partitions of ${name} have no server: applications wait for their locks`,
+      cause: `${String(partsWithoutServer.length)} of ${String(parts)} partitions of ${name} have no server: locks in these partitions are unavailable`,
       remedy: [
         {
-          text: 'if a server has just ended, others take over within seconds; otherwise check their logs',
+          text: 'if a server has just ended, others take over within seconds; otherwise check the logs of the servers',
         },
       ],
     });
@@ -51,7 +51,7 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
     problems.push({
       kind: 'single-server',
       severity: 'warning',
-      cause: `a single server of ${name} runs${server.pod ? `, in Pod ${server.pod}` : ''}: if it ends, applications wait for locks until another one has started`,
+      cause: `a single server of ${name} is running${server.pod ? `, in Pod ${server.pod}` : ''}: if it ends, applications wait for locks until another one has started`,
       remedy: [
         { text: 'check why no other Pod is running', command: show },
         { text: 'to add replicas', command: add },

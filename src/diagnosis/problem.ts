@@ -50,5 +50,5 @@ export function needsAttention<One extends Pick<Problem, 'severity'>>(
 export function causeText({ cause, until }: Problem, now: number): string {
   if (until === undefined) return cause;
   const seconds = Math.max(1, Math.ceil((until - now) / 1_000));
-  return `${cause}. This ends by itself within about ${durationText(seconds)}`;
+  return `${cause}. This resolves itself within about ${durationText(seconds)}`;
 }

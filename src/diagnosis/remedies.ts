@@ -23,7 +23,7 @@ export function revokeSession(
   ...flags: '--now'[]
 ): Required<RemedyStep> {
   return {
-    text: 'if its process is gone',
+    text: 'if the process has exited, revoke its session',
     command: ['leasehold', 'revoke', session, ...flags, '-n', namespace],
   };
 }

@@ -32,7 +32,7 @@ export function diagnoseSession(session: ObservedSession, now: number): SessionP
         severity: 'info',
         since,
         cause,
-        remedy: [{ ...revoke, text: 'to delete it' }],
+        remedy: [{ ...revoke, text: 'to delete the session' }],
       },
     ];
   }

@@ -145,7 +145,7 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
     } catch (cause) {
       throw new LeaseholdError(
         'UNREADABLE_RECORD',
-        `annotation ${key} of Lease ${name} cannot be read, and the job does not run: find out who wrote it, and correct it. If you delete the annotation, a scheduled run may be repeated`,
+        `annotation ${key} of Lease ${name} cannot be read, so the job cannot run: find out who wrote the annotation, and correct it. If you delete the annotation, a scheduled run may be repeated`,
         { cause },
       );
     }

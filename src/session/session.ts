@@ -90,7 +90,8 @@ export class Attempt {
 
   /** Ends the attempt. Call this when the attempt's entry is known to be absent from the Lease. */
   gone(): void {
-    if (this.doubtful) this.abandon('a request of unknown outcome may still take effect');
+    if (this.doubtful)
+      this.abandon('an API request got no clear response, and might still take effect');
     else this.#setState('gone', '');
   }
 
@@ -261,7 +262,10 @@ export class Session {
    */
   abandonIfFinished(id: string): void {
     if (this.#isFinished(id))
-      this.#abandon(id, 'the request had already ended, but reappeared in a Lease');
+      this.#abandon(
+        id,
+        'the lock request had already ended, but its annotation reappeared in a Lease',
+      );
   }
 
   get reportsRecords(): boolean {

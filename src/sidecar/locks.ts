@@ -159,7 +159,9 @@ function atLeastOf(request: LockRequest, wait: number, atMost = Infinity): numbe
   const atLeast = milliseconds(request.atLeast, 'atLeast');
   if (wait > 0) throw invalid('atLeast needs wait=0');
   if (request.mode === 'read' || request.permits !== undefined) {
-    throw invalid('atLeast is for a lock with one holder: leave out mode=read and permits');
+    throw invalid(
+      'the parameter atLeast works only with an exclusive lock: leave out mode=read and permits',
+    );
   }
   if (atLeast > atMost) throw invalid('atLeast must not be longer than atMost');
   return atLeast;

@@ -99,7 +99,7 @@ export class PodGate {
     if (path === '/healthz') request.socket.destroy();
     throw new HttpError(
       421,
-      `another sidecar has tried to listen at this port, so this request may be meant for that one: ${PORT_ADVICE}, or ${ADVICE}`,
+      `another sidecar has tried to listen at this port, so this request might be meant for that sidecar: ${PORT_ADVICE}, or ${ADVICE}`,
     );
   }
 
@@ -144,7 +144,7 @@ export class PodGate {
       this.#otherPodUntil = this.#now() + CONFLICT_MS;
       if (scope !== this.#scope) this.#otherScopeUntil = this.#otherPodUntil;
       this.#log(
-        `warning: another sidecar, for ${JSON.stringify(scope)}, has tried to listen at this port. For 6 minutes, requests that may be meant for it get 421: ${PORT_ADVICE}`,
+        `warning: another sidecar, for ${JSON.stringify(scope)}, has tried to listen at this port. For 6 minutes, requests that might be meant for that sidecar get HTTP 421: ${PORT_ADVICE}`,
       );
     }
     throw new HttpError(409, `this port serves ${this.#scope}`);

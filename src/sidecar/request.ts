@@ -147,7 +147,10 @@ function operationOf(method: string, path: string): RouteMatch {
     throw new HttpError(405, `${template} takes ${allow}, not ${method}`, { allow });
   }
   const all = ROUTES.map(({ template }) => template).join(', ');
-  throw new HttpError(404, `there is no ${path}: see ${all}; a / in a name is written as %2F`);
+  throw new HttpError(
+    404,
+    `there is no ${path}: valid paths are ${all}; a / in a name is written as %2F`,
+  );
 }
 
 function rejectUnknown(fields: readonly [string, unknown][], { parameters }: Operation): void {

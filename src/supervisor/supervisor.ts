@@ -170,7 +170,7 @@ export class Supervisor {
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
-        `the command used the API server ${process.server}, but leasehold run finds ${access.server}; give both the same kubeconfig`,
+        `the command used the API server ${process.server}, but leasehold run is configured for ${access.server}; give both the same kubeconfig`,
       );
     }
     const api = leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS);

@@ -48,7 +48,7 @@ export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   if (unread === undefined) return result;
   void close(result as LazyResult);
   throw invalid(
-    `the work has returned ${unread}, which is lazy, and would be read after your callback has ended and released its lock or leadership: read it inside of the work, such as "for await (const row of rows()) await send(row)", or return "Array.fromAsync(rows())"`,
+    `the work has returned ${unread}, which is lazy, and would be read after your callback has ended and released its lock or leadership: read it inside of the callback, such as "for await (const row of rows()) await send(row)", or return "Array.fromAsync(rows())"`,
   );
 }
 

@@ -28,7 +28,7 @@ export function compileNameTemplate(template: string, source: string, where: str
       if (index !== -1) return [path, { index, properties }];
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
-        `@Locked('${template}') of ${where}: no parameter ${parameter} can be seen, perhaps because another decorator or a minifier has replaced it: give a function that returns the name, such as (id: string) => \`invoice-\${id}\``,
+        `@Locked('${template}') of ${where}: no parameter ${parameter} was found in the method, perhaps because of another decorator or a minifier: give a function that returns the name, such as (id: string) => \`invoice-\${id}\``,
       );
     }),
   );

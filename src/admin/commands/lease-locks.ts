@@ -155,7 +155,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
           ? `lock ${name} is free: there is no Lease ${lease} in namespace ${namespace}; check the name and -n`
           : held.length === 0
             ? `nobody holds lock ${name}; the next waiter will take it`
-            : `no attempt ${attempt ?? ''} holds lock ${name}; it is held by ${held.join(', ')}`,
+            : `lock ${name} has no holder with attempt ID ${attempt ?? ''}; it is held by ${held.join(', ')}`,
         async suggestLocations() {
           await suggestSimilarNames(name, 'lock', cluster);
           const modeFlags = ask ? ['--ask'] : force ? ['--force'] : [];
@@ -182,19 +182,19 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
-    return `Its session was revoked, so a waiter will free the lock${when}.`;
+    return `The holder's session was revoked, so a waiter will free the lock${when}.`;
   }
   if (!entry || session?.state !== 'present') {
-    return 'It is unknown whether its process still runs. If it does, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
+    return 'It is unknown whether the holder is still running. If so, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
   }
   if (!isSilent(session)) {
     return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
   const left = remainingValidityMs(session);
-  const all = `To free all its locks: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
+  const all = `To free all locks of that process: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
     ? `The process is dead, paused or partitioned, and its locks have expired. Waiters free them automatically. ${all}`
-    : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
+    : `The holder's process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 
 function podStealWarning(pod: EntryPod, namespace: string): string {

@@ -103,7 +103,7 @@ export async function suggestOtherLocations(
   if (first === undefined) return;
   const names = others.length === 1 ? '' : ` (${others.map(shellWord).join(', ')})`;
   printMessage(
-    `perhaps on ${server === undefined ? 'a' : 'another'} lock server${names}: ${cmd`leasehold ${words} -n ${namespace} --server ${first}`}`,
+    `perhaps the lock is on ${server === undefined ? 'a' : 'another'} lock server${names}: ${cmd`leasehold ${words} -n ${namespace} --server ${first}`}`,
   );
 }
 

@@ -107,7 +107,7 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     const outcome = await awaitRun(run.casContext, record.lease, request);
     if (outcome.kind === 'missing') {
       run.printError(
-        `the Lease of job ${name} was deleted before a run was seen: check in its logs whether it ran, and otherwise trigger it again`,
+        `the Lease of job ${name} was deleted before a run was seen: check in the application's logs whether the job ran, and otherwise trigger it again`,
       );
       await run.report({ result: 'missing', eventWritten });
       return EXIT.noSuchName;
@@ -120,7 +120,7 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
       return EXIT.timeout;
     }
     const { process, tick } = outcome.run;
-    run.line(`Job ${name} runs in ${process}.`);
+    run.line(`Job ${name} is running in ${process}.`);
     await run.report({
       result: 'began',
       process,
@@ -154,7 +154,7 @@ function show(run: RepairRun, name: string, { record, now }: JobSnapshot): void 
 function stateText(record: ScheduleRecord, now: number): string {
   const { run } = record;
   const states = [
-    ...(run ? [`runs for ${formatSpan(now - run.began)}, in ${run.process}`] : []),
+    ...(run ? [`running for ${formatSpan(now - run.began)}, in ${run.process}`] : []),
     ...(isPaused(record) ? [`paused ${pauseText(pauseView(record))}`.trimEnd()] : []),
   ];
   return states.length === 0 ? 'waits for its next scheduled run' : states.join('; ');

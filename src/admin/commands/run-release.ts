@@ -45,13 +45,13 @@ async function requestRelease(
   if (pod) {
     const others = otherPods.length === 0 ? '' : ` and ${counted(otherPods.length, 'more Pod')}`;
     run.printError(
-      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: the operator holds the lock for the Pod, so no program receives the request. ${deletePodAdvice('To free it, delete the Pod', pod, run.namespace)}`,
+      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: the operator holds the lock for the Pod, so no program receives the request. ${deletePodAdvice('To free the lock, delete the Pod', pod, run.namespace)}`,
     );
     if (holders.length === 0) return EXIT.unchanged;
   }
   if (holders.length === 0) {
     const unreadable = lock.record?.unreadableHolders.find(matchesAttempt);
-    const by = attempt ? ` by ${attempt}` : '';
+    const by = attempt ? ` with attempt ID ${attempt}` : '';
     run.printError(
       unreadable === undefined
         ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
@@ -84,10 +84,10 @@ async function requestRelease(
   });
   const kept = await waitForRelease(run, lock, asked).catch(() => null);
   if (kept === null) run.line('Could not check whether the holder has released the lock.');
-  else if (kept.length === 0) run.line('It was released.');
+  else if (kept.length === 0) run.line('The lock was released.');
   else {
     run.line(
-      `After ${String(RELEASE_TIMEOUT_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
+      `After ${String(RELEASE_TIMEOUT_MS / 1_000)}s the lock is still held by ${kept.join(', ')}. For other options: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
     );
   }
   await run.report({ result: 'asked', asked, kept, eventWritten });
@@ -177,7 +177,7 @@ async function forceRelease(
         : 'no waiter was granted the lock';
   run.line(
     others > 0
-      ? `Holder ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
+      ? `Holder ${id} does not hold lock ${name} any more${unconfirmedNote}, but other holders remain; ${next}.`
       : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
   if (pod) run.line(deletePodAdvice(`If Pod ${pod.name} still runs, stop it`, pod, run.namespace));

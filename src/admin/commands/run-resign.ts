@@ -68,12 +68,12 @@ async function confirmAndResign(
     to: to ?? null,
   });
   const declined = await run.confirm(
-    force ? 'Take the Lease from this leader?' : 'Ask it to resign?',
+    force ? 'Take the Lease from this leader?' : 'Ask this leader to resign?',
   );
   if (declined !== undefined) return declined;
   const asked = await (force ? forceResign : requestResignation)(run.casContext, term, to);
   if (asked.kind === 'over' && !asked.inDoubt) {
-    const why = `that leader's term has already ended, and ${leaderText(asked.lease)}`;
+    const why = `that leader has already stopped leading, and ${leaderText(asked.lease)}`;
     return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
   }
   const eventWritten = await run.note(term.lease, notice(term, flags));

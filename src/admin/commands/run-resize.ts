@@ -85,7 +85,7 @@ async function confirmAndResize(
     return run.unchanged(conflictText(name.original, resized.resized), { result: resized.kind });
   }
   run.line(resizedText(semaphore, permits, resized));
-  if (permits === 0) run.line(`To resume it: ${resumeCommand(semaphore, run.namespace)}`);
+  if (permits === 0) run.line(`To end the pause: ${resumeCommand(semaphore, run.namespace)}`);
   const eventWritten = await run.note(resized.lease, {
     type: 'Normal',
     reason: 'Resized',
@@ -106,7 +106,7 @@ function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number):
   }
   showLock(run, semaphore, queueText(semaphore));
   if (permits > 0) return 'Resume it?';
-  run.paragraph('No waiter is admitted until you resume it. Current holders keep the lock.');
+  run.paragraph('No waiter is admitted until you end the pause. Current holders keep the lock.');
   run.paragraph(pauseExceptions(semaphore));
   return 'Pause it?';
 }
@@ -117,8 +117,8 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
   run.facts([
-    ['permits', `${String(limit)} now, ${String(permits)} after this`],
-    ['stated', `${String(stated)} by its programs`],
+    ['permits', `${String(limit)} now, ${String(permits)} after this change`],
+    ['stated', `${String(stated)} in the configuration of the programs that use it`],
     [
       'held',
       record
@@ -176,7 +176,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   const other = record?.resized;
   if (permits > 0 && entries.length === 0 && other?.stated === stated) {
     texts.push(
-      `The change applies only to programs that are configured with ${counted(stated, 'permit')}, as at the last resize. The semaphore is unused now: if their number has changed, pass it with --stated.`,
+      `The change applies only to programs that are configured with ${counted(stated, 'permit')}. That number is from the last resize, because the semaphore is unused now. If it is outdated, pass the current number with --stated.`,
     );
   }
   if (other && other.stated !== stated && permits !== stated) {
@@ -227,7 +227,7 @@ function unchangedText(semaphore: SemaphoreSnapshot): string {
 function conflictText(name: string, resized: PermitsOverride | undefined): string {
   const now = resized
     ? `it was changed to ${counted(resized.limit, 'permit')} for programs configured with ${String(resized.stated)}`
-    : 'a change was cancelled';
+    : 'an earlier resize was undone';
   return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
 }
 

@@ -114,7 +114,7 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
     waitsFor,
   });
   const declined = await run.confirm(
-    session.state === 'blank' ? 'Free its remaining locks?' : 'Revoke it?',
+    session.state === 'blank' ? 'Free the remaining locks of this session?' : 'Revoke it?',
   );
   if (declined !== undefined) return declined;
   const revoked = await revoke(run.casContext, session, isAlive);
@@ -202,23 +202,24 @@ function warning(shown: InspectedSession): string {
 }
 
 function podWarning({ pod, holds }: InspectedSession, namespace: string): string {
-  if (!pod) return 'Its Pod no longer holds or waits for a lock. The operator deletes the session.';
+  if (!pod)
+    return 'The Pod of this session no longer holds or waits for a lock. The operator deletes the session.';
   return holds.length === 0
-    ? `Pod ${pod.name} will keep waiting, because the operator queues it again. ${deletePodAdvice('To end its wait, delete the Pod instead', pod, namespace)}`
+    ? `Pod ${pod.name} will keep waiting, because the operator queues it again. ${deletePodAdvice('To remove the Pod from the queue, delete the Pod instead', pod, namespace)}`
     : `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. ${deletePodAdvice('To free the lock safely, delete the Pod instead', pod, namespace)}`;
 }
 
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {
   if (error !== undefined)
     return `could not be updated (${textOf(error)}); a waiter will update it`;
-  if (!held) return 'does not wait any more';
+  if (!held) return 'the session was removed from the queue';
   if (deleted) return 'free, as nobody waits';
   const left = holders.find(({ session }) => session === name);
   if (!left) return `now held by ${holders.map(partyName).join(', ')}`;
   const delay = lockDelayOf(left);
   return delay > 0
-    ? `stays taken for its lock-delay of ${seconds(delay)}, measured by waiters`
-    : 'left as it is: a newer version of leasehold wrote the entry';
+    ? `stays taken for its lock-delay of ${seconds(delay)}; then a waiter can take it`
+    : 'not changed: a newer version of leasehold wrote the holder annotation';
 }
 
 /**

@@ -74,7 +74,7 @@ export async function withServer(
   const members = group ? parseRecord(group.body).holders : [];
   if (members.length === 0) {
     printMessage(
-      `no server of ${printable(name)} runs; check why its Pods are not running: ${serverPods(name, namespace).show}`,
+      `lock server ${printable(name)} is not running; check its Pods: ${serverPods(name, namespace).show}`,
     );
     return EXIT.unreachable;
   }
@@ -102,7 +102,7 @@ function unreachableText(
   inPod: string | undefined,
 ): string {
   if (failures.length === 0) {
-    return `the servers of ${name} are taking over from one that has ended: run this again in a few seconds`;
+    return `the servers of ${name} are in a failover: run this again in a few seconds`;
   }
   const why = describeUnreachable(failures).join('; ');
   const command = inPod ? `: ${inPod}` : '';
@@ -219,7 +219,7 @@ function servedLocks(
       const [entry, ...others] = (record?.holders ?? []).filter(
         ({ id }) => attempt === undefined || id === attempt,
       );
-      const by = attempt === undefined ? '' : ` by ${attempt}`;
+      const by = attempt === undefined ? '' : ` with attempt ID ${attempt}`;
       return {
         record,
         title: `${name} of server ${server.name}`,
@@ -270,7 +270,7 @@ async function take(
   before: readonly Entry[],
 ): ReturnType<EvictableHolder['take']> {
   const { id, session } = holder;
-  const reason = 'somebody took it by leasehold release --force';
+  const reason = 'somebody took the lock by leasehold release --force';
   const { taken, lock } = await server.query(
     { what: 'take', name, ...keyOf(holder), reason },
     name,

@@ -16,7 +16,7 @@ const RESOLUTION_MS = 1_000;
 export function sessionText(session: SessionState | undefined, silent?: boolean): string {
   switch (session?.state) {
     case undefined:
-      return 'unknown, as the entry cannot be read';
+      return 'unknown, because the holder annotation cannot be read';
     case 'missing':
       return 'missing: its Lease was deleted';
     case 'foreign':
@@ -30,7 +30,7 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
       if (!(silent ?? isSilent(session))) {
         return `renewed ${ago} ago (ttl ${seconds(session.ttl)})`;
       }
-      return `silent for ${ago} (ttl ${seconds(session.ttl)})`;
+      return `not renewed for ${ago} (ttl ${seconds(session.ttl)})`;
     }
   }
 }

@@ -117,7 +117,7 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
   }
   if (label === 'warn') {
     const message = `the guard only warns in namespace ${namespace}: its admission policies reject no writes there`;
-    const remedy = `once it causes no more warnings: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
+    const remedy = `when clients get no more warnings, enforce the policies: ${cmd`kubectl label --overwrite namespace ${namespace} ${LABEL}=enforced`}`;
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {

@@ -97,7 +97,7 @@ export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
   return {
     ...base,
     level: tolerated > 0 ? 'warning' : 'bad',
-    remedy: `a restart of the API server or of etcd takes ${seconds(USUAL_OUTAGE_MS)} and more: use a longer ttl`,
+    remedy: `a restart of the API server or of etcd takes ${seconds(USUAL_OUTAGE_MS)} or longer: use a longer ttl`,
   };
 }
 

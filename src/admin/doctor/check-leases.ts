@@ -132,7 +132,7 @@ function newerEntries({ locks }: NamespaceLeases): Finding | undefined {
   return {
     check: 'newer-entries',
     level: 'info',
-    message: `a newer version of leasehold wrote holder or waiter annotations of ${listed(named, 5)}: this version waits for them and never changes them`,
+    message: `a newer version of leasehold wrote holder or waiter annotations of ${listed(named, 5)}: this version respects these annotations and never changes them`,
     remedy: 'upgrade this CLI to that version',
     data: { locks: named },
   };

@@ -97,8 +97,8 @@ async function checkByQuery(
     return {
       ...about,
       level: 'warning',
-      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: applications wait for their locks`,
-      remedy: `no action is needed if a server has just started or stopped; otherwise check their logs: ${serverPods(name, namespace).show}`,
+      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: locks in these partitions are unavailable`,
+      remedy: `no action is needed if a server has just started or stopped; otherwise check the logs of the servers: ${serverPods(name, namespace).show}`,
     };
   }
   const warnings = states.flatMap(limitWarnings);

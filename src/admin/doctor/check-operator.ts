@@ -62,7 +62,7 @@ export function judgeOperator(
   }
   if (found) {
     const of = where ?? '';
-    const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers are freed only after their ttl`;
+    const message = `the operator of namespace ${of} is not running: ${lastSeen(found, at)}. The locks of crashed containers are freed only after their ttl`;
     const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed permanently: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
@@ -142,7 +142,7 @@ function unknownFinding(namespaces?: readonly string[]): Finding {
   return {
     check: 'operator',
     level: 'info',
-    message: `cannot check whether the operator is running${without}, and you may not list Leases in all namespaces`,
+    message: `cannot check whether the operator is running${without}, and you are not permitted to list Leases in all namespaces`,
     remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
     data: { installed: null, running: null, namespace: null, version: null, commit: null },
   };

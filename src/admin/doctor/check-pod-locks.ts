@@ -55,7 +55,7 @@ export function checkPodLocks(
   const isUsed = hasEntries || podLocks.withoutLease.length > 0;
   if (isUsed && podLocks.failure !== undefined) {
     const message = `Pods use locks here, but not all were checked: ${podLocks.failure}`;
-    const remedy = 'run it again once the API server responds';
+    const remedy = 'run this command again once the API server responds';
     return [...findings, { check: CHECK, level: 'warning', message, remedy }];
   }
   if (hasEntries && podLocks.listed === 'none') {
@@ -65,7 +65,7 @@ export function checkPodLocks(
   }
   for (const other of unlistedNamespaces(snapshot)) {
     const message = `Pods in namespace ${other} that hold locks here were not checked: they no longer exist, or cannot be listed`;
-    const remedy = `run this as a user who may list Pods in all namespaces: ${cmd`leasehold doctor -n ${namespace}`}`;
+    const remedy = `run this as a user with permission to list Pods in all namespaces: ${cmd`leasehold doctor -n ${namespace}`}`;
     findings.push({ check: CHECK, level: 'info', message, remedy });
   }
   if (findings.length === 0 && isUsed) {
@@ -166,16 +166,16 @@ function operatorCause({ data = {} }: Finding): { why: string; remedy: string } 
   }
   if (data.running === false) {
     return {
-      why: `the operator of namespace ${namespace} does not run`,
+      why: `the operator of namespace ${namespace} is not running`,
       remedy: `see why: ${cmd`kubectl get pods -n ${namespace} -l app.kubernetes.io/component=operator`}`,
     };
   }
   const upgrade = helmCmd`helm upgrade ${chart} --reuse-values ${enabled}`;
   return {
     why: data.running
-      ? `the operator of namespace ${namespace} runs, and the cause is unknown`
+      ? `the operator of namespace ${namespace} is running, so the cause is unknown`
       : 'the cause is unknown',
-    remedy: `read the Pod's Events. If leasehold has written none, check that an operator runs, that operator.namespaces has this namespace, and that operator.podLocks is on${orNothing(upgrade)}`,
+    remedy: `read the Pod's Events. If leasehold has written none, check that an operator is running, that operator.namespaces has this namespace, and that operator.podLocks is on${orNothing(upgrade)}`,
   };
 }
 
@@ -186,6 +186,6 @@ function otherNamespaces({ podLocks }: Snapshot): Finding[] {
     check: CHECK,
     level: 'info',
     message: `the locks of ${counted(pods.length, 'Pod')} are in namespace ${namespace}`,
-    remedy: `to check them: ${cmd`leasehold doctor -n ${namespace}`}`,
+    remedy: `to check these locks: ${cmd`leasehold doctor -n ${namespace}`}`,
   }));
 }

@@ -69,8 +69,8 @@ export function checkVersion({ response }: VersionProbe): Finding {
     return {
       ...base,
       level: 'warning',
-      message: `leasehold does not know the version ${name}`,
-      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later, or try your locks on it before you rely on them`,
+      message: `leasehold does not recognize the version ${name}`,
+      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later, or test your locks on this cluster before you rely on them`,
     };
   }
   if (number < OLDEST_MINOR) {
@@ -210,7 +210,7 @@ export async function checkOwner(cluster: Cluster): Promise<Finding> {
     ...(owner
       ? {}
       : {
-          remedy: `in a Pod of this namespace without a mounted token, set POD_NAME, POD_UID and POD_NAMESPACE by the downward API; elsewhere, after a crash: ${cmd`leasehold revoke ${name}-... -n ${namespace}`}`,
+          remedy: `if this is a Pod of this namespace without a mounted token, identify it: set POD_NAME, POD_UID and POD_NAMESPACE by the downward API. Otherwise, delete the session of a crashed process yourself: ${cmd`leasehold revoke ${name}-... -n ${namespace}`}`,
         }),
     message: owner
       ? `a session of this process would be owned by Pod ${owner.name}, and deleted with that Pod`

@@ -137,7 +137,7 @@ function* unlisted(lists: readonly WorkloadList[]): Generator<Finding> {
   yield {
     check: CHECK,
     level: 'info',
-    message: `${forbidden.join(', ')} were not checked for mistakes in Pod locks, because you may not list them`,
+    message: `${forbidden.join(', ')} were not checked for mistakes in Pod locks, because you are not permitted to list them`,
     remedy: 'run this as somebody with the ClusterRole view',
   };
 }

@@ -184,7 +184,7 @@ async function checkAllLeases(
         message: `the Leases were not checked: ${error.message}`,
         remedy:
           error.code === 'FORBIDDEN'
-            ? 'add that rule, or ask somebody who may list Leases to run this'
+            ? 'add that RBAC rule, or run this as a user with permission to list Leases'
             : 'run it again once the API server responds',
       },
     ];

@@ -39,7 +39,10 @@ function hints(view: View): Advice[] {
     ];
   }
   if (view.kind === 'LockServer' && view.state === 'serving') {
-    return ['To see its locks:', { command: cmd`leasehold ls --server ${name} -n ${namespace}` }];
+    return [
+      'To see the locks of this server:',
+      { command: cmd`leasehold ls --server ${name} -n ${namespace}` },
+    ];
   }
   if (view.kind === 'State' && view.says === 'broken') {
     return [

@@ -415,7 +415,7 @@ function sinceText(seconds: number | null, moment: string | null): string {
 }
 
 function agoText(seconds: number | null, moment: string | null): string {
-  if (seconds === null || moment === null) return 'never, as far as the Lease says';
+  if (seconds === null || moment === null) return 'never, according to the Lease';
   return `${durationText(seconds)} ago, at ${momentText(moment)}`;
 }
 

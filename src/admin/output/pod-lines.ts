@@ -10,8 +10,10 @@ import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
 /** @param failure - why the Pods are not listed, unless the user may not list them */
-export function podsNotListed(failure = 'to see them, you need the verb list on pods'): string {
-  return `more Pods may wait: ${printable(failure)}`;
+export function podsNotListed(
+  failure = 'to see these Pods, you need the verb list on pods',
+): string {
+  return `the list of waiting Pods might be incomplete: ${printable(failure)}`;
 }
 
 /** The fields that `leasehold describe` shows for a Pod that holds a lock. */
@@ -29,7 +31,7 @@ export function podHolderFields(
     [
       '  Holds',
       sessionState === 'blank'
-        ? 'no longer: its session was revoked'
+        ? 'no longer, because the session of the Pod was revoked'
         : podHoldText(pod) + (left ?? ''),
     ],
   ];

@@ -104,7 +104,7 @@ export function notesOf(entry: EntryView): string[] {
     entry.void ? 'void: its process has abandoned this lock request' : '',
     entry.challenged ? 'challenged: a waiter asks whether this lock request is still active' : '',
     entry.formatVersion > 1
-      ? `written by a newer leasehold (format ${String(entry.formatVersion)}), so this one never changes it`
+      ? `written by a newer leasehold (format ${String(entry.formatVersion)}), so this version never edits it`
       : '',
   ].filter((note) => note !== '');
 }

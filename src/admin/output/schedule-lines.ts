@@ -62,7 +62,7 @@ export function lastFields(last: LastRunView | null): Fields {
     ['Last run', `${last.outcome}${message}`],
     ['  Tick', tickText(last)],
     ['  Began', `${durationText(last.beganAgoSeconds)} ago, at ${momentText(last.began)}`],
-    ['  Ended', ended ?? 'not recorded by its process'],
+    ['  Ended', ended ?? 'not recorded by the process that ran the job'],
     ['  Process', printable(last.process)],
   ];
 }

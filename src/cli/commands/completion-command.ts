@@ -70,8 +70,8 @@ To enable it permanently
   zsh   echo 'source <(leasehold completion zsh)' >> ~/.zshrc   # after compinit
   fish  leasehold completion fish > ~/.config/fish/completions/leasehold.fish
 
-'kubectl leasehold' is completed by kubectl itself, once its own completion is
-set up and kubectl_complete-leasehold is on the PATH, as npm installs it.
+To complete 'kubectl leasehold', set up kubectl's own completion. It needs the
+program kubectl_complete-leasehold on the PATH, which npm installs.
 
 `;
 

@@ -9,7 +9,7 @@ Shows current problems and their fixes in the browser, with a live view of all
 locks, elections, jobs and lock servers. Each has a page with its holders, its
 waiters, and its history since the dashboard started. Runs until Ctrl-C.
 
-It shows all namespaces if you may list their Leases, otherwise the namespace of
+It shows all namespaces if you can list their Leases, otherwise the namespace of
 the context. -n selects one namespace. The buttons run 'leasehold release',
 'revoke', 'resign', 'resize', 'pause', 'resume' and 'trigger', and delete Pods.
 Each asks for confirmation, and does nothing if the state has changed meanwhile.

@@ -17,9 +17,9 @@ holds or waits for has no Lease, so there is nothing to describe.
 the API server's clock. A process considers its locks lost when a fifth of the
 TTL is left.
 
-With --server it queries that lock server like an application. Otherwise it is
-read-only, and needs the verb list on leases. With list on events it also shows
-the latest Events, and with get on pods the nodes of the holders.
+Without --server the command is read-only, and must be able to list Leases. It
+shows Events if you can list them, and the holders' nodes if you can get Pods.
+With --server it connects to that lock server, and needs an application's Role.
 
 Examples
   leasehold describe invoices -n billing

@@ -37,7 +37,7 @@ It prints an export command for your shell. In another terminal, run:
   kubectl get leases --watch
   leasehold exec demo -- sleep 30
 
-The last line has the address of its dashboard, for your browser. The address
+The last line of the output has the URL of the web dashboard. That URL
 contains a secret: --no-dashboard keeps it out of logs.
 
 The kubeconfig contains a token, and only you can read it. It is deleted when

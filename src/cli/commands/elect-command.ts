@@ -33,8 +33,8 @@ const MIN_CLOCK_MARGIN = 0.05;
 
 const MANUAL = `
 Becomes a candidate, runs the command while leading, and resigns when the
-command ends by itself. If the term is lost, leasehold ends the command and
-becomes a candidate again: each term starts the command again.
+command ends by itself. If leadership is lost, leasehold stops the command, and
+starts it again the next time that this candidate becomes the leader.
 
 The election is a plain Lease as client-go writes it, so candidates in Go, Java,
 Python and .NET can take part. Give all of them the same durations.
@@ -50,10 +50,10 @@ When the leader is asked to resign
 
 When the term is lost
   because no renewal succeeded for --renew-deadline, or because somebody took or
-  deleted the Lease, the command gets SIGTERM, and SIGKILL half-way between
-  --renew-deadline and --lease-duration, before anybody else can lead. What
-  'leasehold exec --help' says about the watchdog, terminals, leftover
-  processes and Windows is true here, too.
+  deleted the Lease, the command gets SIGTERM. SIGKILL follows half-way between
+  --renew-deadline and --lease-duration, before anybody else can lead. For the
+  watchdog, terminals, leftover processes and Windows, see
+  'leasehold exec --help'.
 
 With --http
   programs in any language can query the leader, and the command is optional:
@@ -63,8 +63,9 @@ With --http
     GET /healthz   200
   Check /leader before each step that only the leader may do. A 200 response is
   valid for --lease-duration minus --renew-deadline (5 s by default) after the
-  request was sent. No other candidate leads during that time, so resigning may
-  take as long. With hostNetwork, see 'leasehold probe --help'.
+  request was sent. No other candidate leads during that time, so a leader waits
+  for it to pass before resigning.
+  With hostNetwork, see 'leasehold probe --help'.
 
 Examples
   leasehold elect scheduler -- node scheduler.js
@@ -75,7 +76,7 @@ Examples
 `;
 
 const EXIT_CODES = exitCodesHelp([
-  ['0', 'without a command: ended by a signal'],
+  ['0', 'a signal stopped leasehold, and no command was given'],
   ['71', 'the address of --http cannot be used'],
 ]);
 

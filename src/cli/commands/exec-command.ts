@@ -44,10 +44,10 @@ that the command writes to should reject lower tokens. Signals are forwarded to
 the command's process group.
 
 When the lock is lost
-  because it could not be renewed for four fifths of the ttl, or because
-  somebody deleted the Lease, the command gets SIGTERM, and SIGKILL after
-  another tenth of the ttl, before anybody else can hold the lock. A watchdog
-  process ensures that, even if leasehold itself is killed, stopped or stalled.
+  The lock is lost if renewals fail for 80% of the TTL, or if somebody deletes
+  the Lease. The command then gets SIGTERM. SIGKILL follows after another 10%
+  of the TTL, before anybody else can hold the lock. A watchdog process sends
+  these signals, even if leasehold itself is killed, stopped or stalled.
   It cannot reach processes that left the session (setsid) or run as another
   user (sudo). On macOS it reaches only the command's process group. On Windows
   it cannot work, so leasehold exec refuses to start: use WSL.
@@ -189,7 +189,7 @@ async function runHolding(
 ): Promise<number> {
   const variables = { LEASEHOLD_LOCK: held.name, LEASEHOLD_FENCE: String(held.fence) };
   held.releaseRequested.addEventListener('abort', () => {
-    printMessage(`${reasonOf(held.releaseRequested)}; the command goes on`);
+    printMessage(`${reasonOf(held.releaseRequested)}; the command keeps running`);
   });
   const code = await guard.run(command, variables, held, signals);
   if (code === undefined) {

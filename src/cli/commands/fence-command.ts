@@ -35,17 +35,18 @@ process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
          add one: until then, TRUNCATE of that partition needs no token.
          MySQL cannot check TRUNCATE and cascades of foreign keys, and a
          connection that has passed the latest token once can keep writing.
---lock   names the lock of the table. Tables can share one. If each row has its
-         own, write the column in braces: 'account-{id}'. A new row needs no
-         token until its lock has had one. In MySQL, write a binary key in the
-         name as lowercase hex digits, as in lower(hex(id)).
+--lock   names the lock that protects the table. Tables can share a lock. For
+         one lock per row, write the key column in braces: 'account-{id}'.
+         Inserting a row needs no token if none was ever used for its lock.
+         In MySQL, write a binary key in the lock name as lowercase hex digits,
+         as in lower(hex(id)).
 
-In PostgreSQL, do not run an earlier version after this one. If you did, calls
-fail with "function is not unique" until you run this one again.
+In PostgreSQL, do not run the script of an older leasehold after this script.
+If you do, calls fail with "function is not unique" until you rerun this script.
 
-In MySQL, each run replaces the procedures, and calls fail during that moment.
-Grants on leasehold_fence itself are kept only if you may read mysql.procs_priv.
-Neither applies to MariaDB.
+In MySQL, the script recreates its stored procedures, so calls to them fail for
+a moment. Privileges granted on leasehold_fence are lost, unless your user can
+read mysql.procs_priv. MariaDB has neither problem.
 
 Redis gets a function that checks the token and runs one command. Its first key
 stores the token and must not expire. The braces put both keys into one slot:
@@ -55,7 +56,8 @@ In Redis Cluster, load the function on every primary:
   redis-cli --cluster-only-masters --cluster call HOST:PORT \\
     FUNCTION LOAD REPLACE "$(leasehold fence redis)"
 
-In a new Kubernetes cluster, tokens start low again: delete the stored ones.
+In a new Kubernetes cluster, fencing tokens restart at low numbers. After a move
+to a new cluster, delete the tokens that your database has stored.
 
 Examples
   leasehold fence postgres --table prices | psql shop

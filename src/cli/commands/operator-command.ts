@@ -40,7 +40,7 @@ What it does (details: docs/operations/operator.md)
   reports    It writes Events on Leases and Pods, logs (JSON lines on stdout),
              and serves /metrics, /healthz and /readyz.
 
-If a permission is missing, it names the rule to add when it starts.
+If a permission is missing, the operator prints the RBAC rule to add at startup.
 
 Examples
   leasehold operator --pod-locks
@@ -51,7 +51,7 @@ Examples
 
 const EXIT_CODES = plainExitCodesHelp([
   ['71', 'the port cannot be opened'],
-  ['128+n', 'a second signal n forced an immediate exit'],
+  ['128+n', 'a second signal (number n) forced an immediate exit'],
 ]);
 
 export function addOperatorCommand(program: Command): void {

@@ -12,8 +12,8 @@ Use it as the startup probe of 'leasehold sidecar' or 'leasehold elect --http'.
 Pods with hostNetwork share localhost, so the listener at the port may belong to
 another Pod. All three commands read their Pod from the environment:
 
-  LEASEHOLD_POD_UID  metadata.uid. Programs put /pods/UID before each path, and
-                     the sidecar of any other Pod responds with 421.
+  LEASEHOLD_POD_UID  metadata.uid. Clients prefix each URL path with /pods/UID.
+                     A sidecar rejects another Pod's UID with HTTP 421.
   LEASEHOLD_POD_IP   status.podIP and status.hostIP. If they are equal, as with
   LEASEHOLD_HOST_IP  hostNetwork, requests without /pods/UID get 421, too.
 

@@ -44,14 +44,14 @@ Declares the process of a session dead, and frees all of its locks at once, each
 for the next waiter. 'leasehold ls' and 'kubectl get lease LOCK' show the
 session that holds a lock.
 
-First it checks for a little over a third of the ttl whether the session renews
-(--now skips this), and shows what it holds and waits for. Then it asks for
-confirmation.
+The command first watches the session for about a third of its TTL, to see
+whether the process still renews it (--now skips this). Then it shows the locks
+that the process holds or waits for, and asks for confirmation.
 
-  It renews       The process is alive. It will lose all of its locks at its
+  Still renewed   The process is alive. It will lose all of its locks at its
                   next renewal, and until then runs concurrently with the next
                   holders. If you can, stop the process instead.
-  It is silent    The process is dead, paused or partitioned. It considers its
+  Not renewed     The process is dead, paused or partitioned. It considers its
                   locks lost four fifths of the TTL after its last renewal. If
                   it renews before you confirm, nothing is changed.
 
@@ -60,7 +60,7 @@ Event on the session and on each lock that it held.
 
 Examples
   leasehold revoke billing-x2kq4-1f9a3c21
-  leasehold revoke billing-x2kq4-1f9a3c21 --now --yes  # it is surely gone
+  leasehold revoke billing-x2kq4-1f9a3c21 --now --yes  # process is dead
   leasehold revoke billing-x2kq4-1f9a3c21 --dry-run -o json
 
 `;
@@ -95,23 +95,26 @@ programs that use it. The limit in the semaphore's Lease overrides the "stated"
 limit, which is the one configured in the programs. Shows how many permits are
 in use, and asks for confirmation.
 
-  more       waiters are admitted while permits are free
-  fewer      holders keep their permits, and no waiter is admitted until enough
-             permits are released
-  0          pauses any lock, including a Pod lock: holders keep the lock, and
-             no waiter is admitted until 'leasehold resume' ends the pause
-  as stated  passing the configured limit undoes the resize
+  A higher limit admits waiters while permits are free.
+  A lower limit takes no permits from holders. No waiter is admitted until
+    enough permits are released.
+  A limit of 0 pauses any lock, including a Pod lock. Holders keep the lock, and
+    no waiter is admitted until 'leasehold resume' ends the pause.
+  To undo a resize, pass the limit that is configured in the programs.
 
-Holders and waiters record their configured limit in the Lease. If there are
-none, or their limits differ, as during a rollout, pass the limit with --stated.
+The command reads the programs' configured limit from the Lease. Pass that limit
+with --stated if no program is using the semaphore, or if the programs have
+different limits, as during a rollout.
 If another user resizes the semaphore before you confirm, nothing is changed.
 
 Needs get, create, update and delete on leases, and create on events to write an
-Event on the Lease. If the guard is enforced, it also needs the verb steal.
+Event on the Lease. If leasehold's admission policies (the guard) are enforced,
+it also needs the custom RBAC verb steal.
 
 Examples
   leasehold resize gpu --permits 8 --dry-run
   leasehold resize gpu -n billing --permits 0 --yes
+  # Allow 8 permits, where the programs are configured with 5:
   leasehold resize gpu --permits 8 --stated 5 --yes -o json
 
 `;
@@ -136,7 +139,7 @@ const RESUME_MANUAL = `
 The job runs at its next scheduled time. Skipped runs are not caught up.
 
 A lock that was paused with 'leasehold resize --permits 0' admits waiters again,
-with the number of permits that they are configured with.
+up to the limit that is configured in the programs that use it.
 
 Needs get and update on leases, and create on events to write an Event on the
 Lease. For a lock, it needs the same permissions as 'leasehold resize'.
@@ -152,8 +155,8 @@ Makes one of the job's processes run it once, immediately, outside of its
 schedule. The command waits until the run has started, and prints its process.
 It does not wait for the run to finish: see 'leasehold describe'.
 
-If the job runs already, the processes wait until that run has ended. After a
-minute the request is withdrawn. A paused job runs, too.
+If the job is already running, the new run starts afterwards. If it cannot start
+within a minute, the request is withdrawn. You can also trigger a paused job.
 
 Processes with leasehold 0.1.0 ignore the request.
 
@@ -241,7 +244,7 @@ export function addRepairCommands(program: Command): void {
     )
     .option(
       '--stated <n>',
-      'the limit that the programs are configured with, if the Lease does not show it',
+      'the number of permits configured in the programs that use the semaphore (default: read from the Lease)',
     );
   addRepair(
     resize,

@@ -10,29 +10,31 @@ The command
   uses stdin, stdout, stderr and the terminal directly. INT, TERM, HUP, QUIT,
   USR1, USR2 and WINCH are forwarded to it, and a second TERM kills it.
   leasehold run ends with its exit code. If TERM is sent to the whole process
-  group or cgroup, the command gets it twice. Only releaseOnSignals and
-  releaseOnSigterm ignore the duplicate. So do not use 'tini -g', and set
-  KillMode=mixed in systemd.
+  group or cgroup, the command gets it twice. To avoid that, do not use
+  'tini -g', and set KillMode=mixed in systemd. The library's releaseOnSignals
+  and releaseOnSigterm ignore the duplicate signal.
 
 When the command dies
   by a signal, for lack of memory, or by an exit without close(), leasehold run
-  revokes its session, passes its locks on and releases its elections. That
-  takes milliseconds instead of the ttl. If the API server does not answer, it
-  retries until the TTL expires, for up to a minute, or 5 s after TERM or INT.
-  It never changes the exit code. Before that, it sends only two requests for
-  /version, when the command first connects, and closes the idle connection
-  after 55 s. If the command has closed its client, it sends nothing afterwards.
+  releases the command's locks and leaderships within milliseconds, so nobody
+  has to wait for the TTL. The exit code is still that of the command.
+
+If the API server does not respond
+  leasehold run retries the release until the TTL expires, but for at most a
+  minute. After TERM or INT, it retries for at most 5 s.
 
 Child processes
   of the command are not monitored. With 'npm start' or 'sh -c' the application
   is such a child: leasehold run prints a warning, and the application's locks
-  expire by TTL. Start the program directly, or use exec in the script. It has
-  to run as the same user as leasehold run. Work that the command has given to
-  other processes may continue for a moment after its death.
+  expire by TTL. Start the program directly, or use exec in the script. The
+  program must run as the same user as leasehold run. Child processes might
+  keep working for a moment after the command has died.
 
 The API server
   must be the one that the command uses. leasehold run connects to it with its
-  own service account or kubeconfig.
+  own service account or kubeconfig. It sends two GET /version requests to open
+  its connections in advance, and closes idle connections after 55 s. It sends
+  other requests only if the command dies.
 
 Exit code: the command's own, or
   64     wrong usage

@@ -42,8 +42,8 @@ fingerprint in a Lease. Any client that may use the Leases of the namespace may
 use the server.
 
 Runs until INT or TERM. Then it hands its locks over to the other servers.
-Outside of a Pod it also exits if it cannot reach the servers in Pods, because
-applications there could not reach it either. --advertise disables that check.
+A server outside of the cluster exits if it cannot reach the servers in Pods: it
+assumes that Pods cannot reach it either. --advertise disables that check.
 
 Examples
   leasehold server orders
@@ -140,7 +140,7 @@ async function runServer(
       // The advertised port is the metrics port, which is probably a mistake. Warn instead of failing, because a load
       // balancer may forward that port to the correct port.
       printMessage(
-        `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
+        `--advertise names port ${String(probes.port)}, which is the metrics port here: make sure that the advertised address forwards to --port`,
       );
     }
     const network = tlsNetwork({ port, advertise, maxSockets: memory.maxSockets });

@@ -13,8 +13,8 @@ current state. It is read-only, and needs the verbs list and watch on leases.
 The internal locks of lock servers are omitted, as in 'leasehold ls'. --kind all
 includes them.
 
-With --server it polls that lock server once per second, so it can miss shorter
-holds.
+With --server it polls that lock server once per second, so it can miss a lock
+that is held for less than a second.
 
 Some types of changes (all are in docs/reference/cli-json.md)
   acquired, released   a free lock was acquired; the holder released it
@@ -27,9 +27,9 @@ Some types of changes (all are in docs/reference/cli-json.md)
 
 When the API server cannot be reached
   it prints a message, retries, and continues from the last change. If the
-  server has compacted that resourceVersion, changes in between are missing. It
-  detects a dead connection within 11 seconds, and reports no session as overdue
-  because of it.
+  server has compacted that resourceVersion, changes in between are missing. A
+  dead connection is detected within 11 seconds, and causes no false
+  session-overdue lines.
 
 Examples
   leasehold watch -n billing

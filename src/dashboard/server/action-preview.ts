@@ -15,7 +15,7 @@ const DEADLINE_MS = 3_000;
 const MAX_NAMES = 5;
 
 const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
-const UNSAFE: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
+const UNSAFE: Risk = { tone: 'bad', text: 'Two processes might use the lock at once.' };
 
 /**
  * Describes how a repair, such as a forced release, would affect the lock's holders. In the confirmation dialog, this
@@ -107,8 +107,8 @@ async function previewTakeFromPod(
   }
   if (pod ? pod.lockNamespace !== lock.namespace : mayBeCopied(holder, lock)) {
     const said = [
-      `${name} ${pod ? 'uses' : 'may use'} the lock of another namespace. If this Lease was restored from a backup, its entry is only a copy, and safe to remove.`,
-      'Otherwise the Pod keeps running concurrently with the next holder.',
+      `${name} ${pod ? 'uses' : 'might use'} a different lock, whose Lease is in another namespace. If this Lease was restored from a backup, it lists the Pod as a holder by mistake, and that entry is safe to remove.`,
+      'If the Pod does hold this lock, it keeps running concurrently with the next holder.',
     ];
     return { facts, said, risk: UNSAFE };
   }
@@ -134,7 +134,7 @@ function warnings(
   isReadable: boolean,
 ): string[] {
   const soon = durationText(Math.ceil((session?.ttlSeconds ?? 0) / 3));
-  const notices = `The holder is alive. It keeps working until it notices that it has lost the lock: within ${soon}, or later if it is cut off.`;
+  const notices = `The holder is alive. It keeps working until it notices that it has lost the lock: within ${soon}, or later if it cannot reach the API server.`;
   if (isReadable) return [notices, 'Until then, only the fencing token protects your data.'];
   const what = holder?.pod ? 'Delete its Pod' : 'Stop its process';
   return [
@@ -158,14 +158,14 @@ async function whyProbablyDead(
   transport: Transport,
 ): Promise<string | undefined> {
   if (!session)
-    return 'The session (heartbeat Lease) of the holder is gone. If its process is alive, two may work at once for up to one TTL.';
+    return 'The session (heartbeat Lease) of the holder is gone. If the holder is still running, it might work concurrently with the next holder for up to one TTL.';
   const { state, renewedAgoSeconds } = snapshot.view(session);
   if (state === 'blank') {
-    return 'Its session was revoked. If its process is alive, two may work at once for up to one TTL.';
+    return 'The session (heartbeat Lease) of the holder was revoked. If the holder is still running, it might work concurrently with the next holder for up to one TTL.';
   }
   if (state === 'overdue') {
     const ago = renewedAgoSeconds === null ? '' : `, ${durationText(renewedAgoSeconds)} ago`;
-    return `The holder has stopped renewing${ago}. If it was only frozen, a late write may still come when it wakes up.`;
+    return `The holder has stopped renewing${ago}. If it was only frozen, it might still write to your data when it resumes.`;
   }
   const { namespace, pod } = session;
   if (pod === undefined) return undefined;

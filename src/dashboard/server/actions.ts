@@ -191,7 +191,7 @@ export class Permissions {
     const missing = needed.filter((_, index) => !allowed[index]);
     if (missing.length === 0) return action;
     const verbs = missing.map(({ verb }) => verb).join(', ');
-    const forbidden = `needs the role ${role}: you may not ${verbs} ${missing[0]?.resource ?? ''}`;
+    const forbidden = `needs the role ${role}: you are not permitted to ${verbs} ${missing[0]?.resource ?? ''}`;
     return { ...action, forbidden };
   }
 

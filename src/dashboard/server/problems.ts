@@ -197,7 +197,7 @@ function replacedLeader(view: ElectionView): Problem[] {
       tone: 'warn',
       state: 'taken over',
       sentence: `${leader ?? 'Another one'} leads. ${last.leader} stopped renewing.`,
-      remedy: `If ${last.leader} still works as the leader, restart it.`,
+      remedy: `If ${last.leader} still acts as the leader, restart it.`,
     },
   ];
 }

@@ -62,7 +62,7 @@ export function terraformProblem(facts: Locked, at: number): Problem | undefined
     state: 'state locked',
     since,
     affected: '',
-    sentence: `${who} locked it${run}. If that run has died, it stays locked until somebody unlocks it.`,
+    sentence: `${who} locked this Terraform state${run}. If that run has died, the state stays locked until somebody unlocks it.`,
     remedy: command,
     command,
   };

@@ -80,7 +80,7 @@ export class ViewModel {
     const sentence =
       row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : resolvedText(problem);
     const isFree = problem.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
-    const one = isFree ? 'It is free.' : sentence;
+    const one = isFree ? 'The lock is free.' : sentence;
     return {
       ...rest,
       tone: 'good',
@@ -94,7 +94,9 @@ export class ViewModel {
 }
 
 function resolvedText({ kind }: Problem): string {
-  return kind === 'pod' ? 'The problem was fixed, or the Pod has ended.' : 'It works again.';
+  return kind === 'pod'
+    ? 'The problem was fixed, or the Pod has ended.'
+    : 'The problem is resolved.';
 }
 
 function isSame(a: Row, b: Row): boolean {

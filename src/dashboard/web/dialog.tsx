@@ -258,7 +258,9 @@ function Choices({
             {printable(choice.target)}
             <small>
               holds {printable(choice.lock)}, and has waited for <Age since={choice.since} />
-              {index === 0 && isShortest && ', the shortest time: it probably loses the least work'}
+              {index === 0 &&
+                isShortest &&
+                ', the shortest wait: deleting this Pod probably loses the least work'}
             </small>
           </span>
         </label>
@@ -336,7 +338,7 @@ function ReleaseProgress({ watch: { lock, attempts, text, next } }: { watch: Pen
           </State>
         )}
       </p>
-      {isKept && <p class="calm">This dialog shows when that changes.</p>}
+      {isKept && <p class="calm">This dialog updates when the lock is released.</p>}
       {isKept && next.length > 0 && (
         <p class="actions">
           {next.map((action, index) => (

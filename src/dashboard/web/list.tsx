@@ -210,8 +210,8 @@ function EmptyList() {
   if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
   return (
     <p class="calm">
-      No match{where}. If this is a Pod, it has ended or uses no lock. The search finds what is in
-      use, and locks that were used since the dashboard started.
+      No match{where}. If you searched for a Pod, it has ended or uses no lock. The search covers
+      everything that is in use now, and locks that were used since the dashboard started.
       {hasServers.value && ' To find a lock on a lock server, enter its full name.'}
       {served.value.problems.map((problem) => (
         <small key={problem}> {printable(problem)}.</small>

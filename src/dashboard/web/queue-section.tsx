@@ -8,7 +8,7 @@ import { numberText } from './times.ts';
 
 const UNLISTED_PODS = {
   all: '',
-  some: 'More Pods may be waiting, in namespaces whose Pods you may not list.',
+  some: 'More Pods may be waiting, in namespaces where you cannot list Pods.',
   none: 'More Pods may be waiting. To see them, you need the verbs list and watch on pods.',
 };
 

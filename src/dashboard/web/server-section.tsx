@@ -76,8 +76,8 @@ function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerVi
       )}
       {recovering && (
         <p class="trouble">
-          {recovering.parts} of {parts} partitions are recovering from a server crash. Free locks
-          whose last holder has not reconnected are unavailable
+          {recovering.parts} of {parts} partitions are recovering from a server crash. If the last
+          holder of a lock has not reconnected, that lock is unavailable
           {recovering.until !== null && (
             <>
               {' '}
@@ -101,8 +101,8 @@ function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerVi
       />
       {rows.length < total && (
         <p class="calm">
-          These are the first {rows.length}. The search finds each one by its whole name, such as{' '}
-          {printable(rows[0]?.name ?? name)}.
+          These are the first {rows.length} locks. To find any other lock, search for its full name,
+          such as {printable(rows[0]?.name ?? name)}.
         </p>
       )}
     </Section>

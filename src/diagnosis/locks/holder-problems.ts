@@ -59,7 +59,7 @@ export function holderProblem(
   }
   const until = removedAt(liveness, entry, waiter, now);
   if (now - until > REACTION_MS) {
-    const late = `${cause}. ${ownerName(waiter, lock)} should have taken it over by now, and the reason is unknown`;
+    const late = `${cause}. ${ownerName(waiter, lock)} should have taken the lock over by now, and the reason is unknown`;
     return { ...base, severity: 'warning', cause: late, remedy: [step] };
   }
   const isNotable = liveness === 'missing' || liveness === 'restarted' || until - now > REACTION_MS;
@@ -89,11 +89,11 @@ function symptom(liveness: NotLive, { renewedAt, lockDelay }: ObservedEntry, now
 
 function remedyStep(liveness: NotLive, entry: ObservedEntry, lock: ObservedLock): RemedyStep {
   const { id, session, lockDelay } = entry;
-  if (liveness === 'abandoned') return removeHolder('to free it now', lock, id);
+  if (liveness === 'abandoned') return removeHolder('to free the lock now', lock, id);
   // A revocation does not shorten the delay.
   if (lockDelay > 0)
     return removeHolder(
-      'only if its process is gone and none of its writes can still arrive',
+      'free the lock only if the holder has exited and has no writes in flight',
       lock,
       id,
     );
@@ -103,10 +103,13 @@ function remedyStep(liveness: NotLive, entry: ObservedEntry, lock: ObservedLock)
     case 'overdue':
       return revokeSession(session, lock.namespace);
     case 'restarted':
-      return { ...revokeSession(session, lock.namespace, '--now'), text: 'to free all its locks' };
+      return {
+        ...revokeSession(session, lock.namespace, '--now'),
+        text: 'to free all locks of that process',
+      };
     case 'revoked':
     case 'missing':
-      return removeHolder('if its process is gone', lock, id);
+      return removeHolder('if the holder has exited, free the lock', lock, id);
   }
 }
 

@@ -60,7 +60,7 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
       remedy: [endedWaiterStep(lock, first)],
     };
   }
-  const cause = `${stalled}: no holder blocks ${who}, but it does not take the lock, and the reason is unknown`;
+  const cause = `${stalled}: the lock is available to ${who}, but that waiter does not take it, and the reason is unknown`;
   return {
     ...base,
     kind: 'unexplained',
@@ -77,7 +77,7 @@ function paused(lock: ObservedLock): Omit<LockProblem, 'severity'> {
     cause: `lock ${name} is paused, and ${waitingText(lock)}`,
     remedy: [
       {
-        text: 'when the pause is no longer needed',
+        text: 'to resume the lock',
         command: ['leasehold', 'resume', lease, '-n', namespace],
       },
     ],
@@ -93,7 +93,7 @@ function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProbl
     cause: `lock ${name} has too few permits (${String(limitOf(entry, resized))}): its next waiter ${ownerName(entry, lock)} needs ${String(entry.weight)}`,
     remedy: [
       {
-        text: 'if that limit is no longer needed',
+        text: 'to raise the number of permits',
         command: ['leasehold', 'resize', lease, '--permits', stated, '-n', namespace],
       },
     ],
@@ -109,13 +109,13 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
     return pod.namespace === lock.namespace
       ? [
           {
-            text: `if ${who} should have finished by now, delete it`,
+            text: `if ${who} should have finished by now, delete that Pod`,
             command: ['kubectl', 'delete', ...target],
           },
         ]
       : [
           {
-            text: `check that ${who} uses the lock of namespace ${lock.namespace}, and whether it should have finished by now`,
+            text: `check that ${who} really uses this lock in namespace ${lock.namespace}, and whether the Pod should have finished by now`,
             command: ['kubectl', 'describe', ...target],
           },
         ];
@@ -125,8 +125,12 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
     : `if ${who} should have finished by now, request a release`;
   return [
     { text, command: releaseCommand(lock, '--ask') },
-    stopProcess('if the holder hangs, replace it', holder, lock.namespace),
-    removeHolder('only if the holder has exited and still holds the lock', lock, holder.id),
+    stopProcess('if the holder hangs, restart it', holder, lock.namespace),
+    removeHolder(
+      'force the release only if the holder has exited and still holds the lock',
+      lock,
+      holder.id,
+    ),
   ];
 }
 
@@ -149,6 +153,6 @@ function unexplainedRemedy({ namespace }: ObservedLock, waiter: ObservedEntry): 
     waiter.pod === null
       ? { text }
       : { text, command: ['kubectl', 'logs', waiter.pod, '-n', namespace] },
-    stopProcess('if no request has failed, replace the waiter', waiter, namespace),
+    stopProcess('if no request has failed, restart the waiter', waiter, namespace),
   ];
 }

@@ -14,9 +14,9 @@ const SHORTEN_GRACE = 'A lower terminationGracePeriodSeconds shortens such waits
 export function copiedHolder({ lock, entry, options }: Omit<Holder, 'pod'>): PodLockProblem {
   const { namespace, name, lease } = lock;
   return podProblem('holder-copied', options, {
-    cause: `lock ${name} lists ${podText(options, namespace)} as its holder, but that Pod uses the lock of another namespace. The Lease was probably restored from a backup`,
+    cause: `lock ${name} lists ${podText(options, namespace)} as its holder, but that Pod uses a different lock, whose Lease is in another namespace. The Lease was probably restored from a backup`,
     remedy: [
-      { text: 'remove the stale holder from the restored Lease, and keep that Pod' },
+      { text: 'remove the stale holder from the restored Lease, and do not delete that Pod' },
       {
         text: 'to remove the stale holder',
         command: ['leasehold', 'release', lease, '--force', '--attempt', entry.id, '-n', namespace],
@@ -37,7 +37,7 @@ export function missingHolder(
   if (!lock.hasAllPods || now - (entry.since ?? now) < REACTION_MS) return undefined;
   const kept = (hasStarted: boolean): string =>
     spanText(unconfirmedHoldMs({ ...options, hasStarted }));
-  const text = `wait, because a deleted Pod keeps its lock for ${kept(true)}, or ${kept(false)} if it was not seen running. If the lock stays held, check ${CHECK_OPERATOR}`;
+  const text = `wait, because a deleted Pod keeps its lock for ${kept(true)}, or ${kept(false)} if the operator never saw it running. If the lock stays held, check ${CHECK_OPERATOR}`;
   return podProblem('holder-missing', options, {
     cause: `${holdsText(holder)}, but was not found, or has lost its label`,
     remedy: [
@@ -85,12 +85,12 @@ export function lostNode(holder: Holder, now: number): PodLockProblem | undefine
     : 'its node is not ready';
   const text = `bring the node back. Or make sure that the node is shut down, then taint it with ${OUT_OF_SERVICE}, or delete the Node`;
   return podProblem('holder-node-lost', pod, {
-    cause: `${holdsText(holder)} and ${symptom}; node ${pod.node} may be unreachable and still run it`,
+    cause: `${holdsText(holder)} and ${symptom}; node ${pod.node} might be unreachable while the Pod is still running`,
     remedy: [
       { text },
       showNode(holder),
       {
-        text: 'only when the node is shut down',
+        text: 'only when the node is shut down, taint it',
         command: ['kubectl', 'taint', 'node', pod.node, OUT_OF_SERVICE],
       },
     ],
@@ -104,9 +104,9 @@ export function terminatingHolder(holder: Holder, now: number): PodLockProblem |
   const { deletedAt = now, deletionDeadline: until = now } = pod;
   if (isDeletionOverdue(holder, now)) {
     const text =
-      "fix what the Pod's Events or the kubelet's log report, such as a hung volume. Do not delete it by force or remove a finalizer, because it may still run. If the node is not ready, see HolderNodeLost in docs/operations/troubleshooting.md";
+      "fix what the Pod's Events or the kubelet's log report, such as a hung volume. Do not delete the Pod by force or remove a finalizer, because its containers might still be running. If the node is not ready, see HolderNodeLost in docs/operations/troubleshooting.md";
     return podProblem('holder-not-stopping', pod, {
-      cause: `${holdsText(holder)}, and the kubelet of node ${pod.node} has not stopped it within its grace period`,
+      cause: `${holdsText(holder)}, and the kubelet of node ${pod.node} has not stopped the Pod within its grace period`,
       remedy: [{ text }, showEvents(pod), showNode(holder)],
     });
   }

@@ -50,7 +50,7 @@ function stillGated(holder: Holder): PodLockProblem | undefined {
   // The pause is reported as a problem of its own.
   if (isLockPaused(lock.record?.resized)) return undefined;
   const skip = {
-    text: 'if the operator fails to remove the scheduling gate of only this Pod, delete the Pod to free the lock',
+    text: 'if the operator keeps failing to ungate this Pod, but not others, delete the Pod to free the lock',
     command: deletion(pod),
   };
   return notProcessed(pod, `${holdsText(holder)}, but is still gated`, skip);
@@ -64,7 +64,7 @@ function unscheduled(holder: Holder): PodLockProblem | undefined {
       'holder-unschedulable',
       holder,
       symptom,
-      'check the controller of that gate, or delete the Pod',
+      'check the controller of that scheduling gate, or delete the Pod',
     );
   }
   if (unschedulable === undefined) return undefined;
@@ -102,7 +102,7 @@ function pastItsOption(holder: Holder, now: number): PodLockProblem | undefined 
   if (now - endedAt < REACTION_MS) return undefined;
   return notProcessed(
     pod,
-    `${holdsText(holder)}, although its annotation leasehold.dev/until or leasehold.dev/at-most should have released it`,
+    `${holdsText(holder)}, although its annotation leasehold.dev/until or leasehold.dev/at-most should have released the lock`,
   );
 }
 
@@ -135,12 +135,12 @@ function stoppedContainer(holder: Holder, now: number): PodLockProblem | undefin
     return deletable(
       'holder-not-working',
       holder,
-      `its container ${down.name} does not run${reasonText(down)}`,
+      `its container ${down.name} is not running${reasonText(down)}`,
       READ_LOGS,
     );
   }
   const symptom = `its container ${down.name} has exited, and only ${running.join(', ')} still ${running.length === 1 ? 'runs' : 'run'}`;
-  const fix = `if ${down.name} does the work, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template, and delete this Pod, or its Job so that the work is not repeated. Otherwise name the container that does the work`;
+  const fix = `if ${down.name} is the main container, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template; otherwise put the main container's name there. Then delete this Pod. If it belongs to a Job, delete the Job instead, so that the work is not repeated`;
   return deletable('holder-not-working', holder, symptom, fix);
 }
 

@@ -2,7 +2,7 @@ import type { Command, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
 
 export const CHECK_OPERATOR =
-  'that an operator runs with Pod locks (chart value operator.podLocks) and watches the namespaces of the Pod and the lock';
+  'that an operator is running with Pod locks (chart value operator.podLocks) and watches the namespaces of the Pod and the lock';
 
 export function deletion({ namespace, name }: ProblemPod): Command {
   return ['kubectl', 'delete', 'pod', name, '-n', namespace];

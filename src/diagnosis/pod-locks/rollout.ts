@@ -125,10 +125,10 @@ function remedyFor(
     case 'StatefulSet':
       return [
         {
-          text: "delete the StatefulSet's Pods, so that they are recreated at the new revision. To avoid this, run no more replicas than can hold the lock",
+          text: "delete the StatefulSet's Pods, so that they are recreated at the new revision. To avoid this deadlock, do not run more replicas than the lock allows holders",
         },
         {
-          text: 'to replace them',
+          text: 'to recreate the Pods',
           command: deletionOfAll(replicas, namespace),
         },
       ];

@@ -10,12 +10,12 @@ export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   if (pod.end !== undefined || (pod.request ?? pod.invalid) === undefined) return undefined;
   if (pod.invalid !== undefined && (pod.isGated || pod.fence !== undefined)) {
     return podProblem('invalid-request', pod, {
-      cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'may run without its lock, and'} ${pod.invalid}`,
+      cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'might be running without its lock, and'} ${pod.invalid}`,
       remedy: [{ text: 'correct the Pod template, and replace the Pod' }, replacePod(pod)],
     });
   }
   if (pod.isGated || pod.fence !== undefined) return undefined;
-  const text = `add "schedulingGates: [{ name: ${LOCK_GATE} }]" to the Pod template, and replace the Pod. If it had the gate, stop whatever removed it`;
+  const text = `add "schedulingGates: [{ name: ${LOCK_GATE} }]" to the Pod template, and replace the Pod. If the template already has the gate, find out what removed it from the Pod`;
   return podProblem('not-gated', pod, {
     cause: `Pod ${pod.name} has the label ${LOCK_LABEL} but no scheduling gate, so it runs without the lock`,
     remedy: [{ text }, replacePod(pod)],
@@ -34,7 +34,7 @@ export function lostLocks(lock: PodLockState, now: number): PodLockProblem[] {
       .map((pod) =>
         podProblem('lock-lost', pod, {
           cause: `${podText(pod, lock.namespace)} runs without lock ${lock.name}. The lock may have been released by force or its Lease deleted, or the Pod was relabelled or restored from a backup`,
-          remedy: [{ text }, { text: 'to stop it', command: deletion(pod) }],
+          remedy: [{ text }, { text: 'to stop the Pod', command: deletion(pod) }],
         }),
       )
   );

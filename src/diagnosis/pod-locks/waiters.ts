@@ -35,7 +35,7 @@ function paused(lock: PodLockState): PodLockProblem | undefined {
     cause: `lock ${name} is paused, so ${podText(pod, namespace)} waits until somebody resumes it`,
     remedy: [
       { text: 'resume the lock when the maintenance is over' },
-      { text: 'to resume it', command: ['leasehold', 'resume', lease, '-n', namespace] },
+      { text: 'to resume the lock', command: ['leasehold', 'resume', lease, '-n', namespace] },
     ],
   });
 }
@@ -49,7 +49,7 @@ function otherGate(
   );
   if (!pod) return undefined;
   const text =
-    'check the controller of that gate. If it also waits until all other gates are removed, exempt the Pod template from that controller, and replace the Pod';
+    'check the controller of that scheduling gate. If that controller and leasehold each wait for the other to remove its gate, exempt the Pod template from that controller, and replace the Pod';
   return podProblem('other-gate', pod, {
     cause: `${podText(pod, namespace)} cannot queue for lock ${name} until its scheduling gate ${pod.otherGates.join(', ')} is removed`,
     remedy: [{ text }, showEvents(pod), replacePod(pod)],

@@ -153,7 +153,7 @@ export class PartitionClient {
   /** Describes the holder of a lock, for error messages. Servers do not report which other process holds it. */
   heldBy(lock: string): string {
     const own = [...this.#inState('holds')].find(({ name }) => name === lock);
-    return own?.hold ? describeLocalHold(own.hold) : 'another process holds it';
+    return own?.hold ? describeLocalHold(own.hold) : 'another process holds the lock';
   }
 
   /** Whether the server has responded to a request for this lock, by queuing or granting it. */

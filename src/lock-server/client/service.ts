@@ -186,12 +186,12 @@ export class Service {
         ? (this.#servers?.watchError?.message ??
           'this process has not yet read the list of servers from the API server')
         : connections.length === 0
-          ? 'no server of this name runs in the namespace: check its Pods, or see docs/guides/lock-server.md#install'
+          ? 'no server of this name is running in the namespace: check its Pods, or see docs/guides/lock-server.md#install'
           : lastError !== undefined
             ? `${endpoint?.address ?? ''} cannot be used: ${lastError}`
             : this.#partitions.every(({ connection }) => connection)
               ? 'its servers hang, or the timeout was too short'
-              : 'its servers are taking over from others';
+              : 'a failover between its servers is in progress';
     return new LeaseholdError(
       'SERVER_UNREACHABLE',
       `lock server ${this.name} does not answer: ${reason}`,

@@ -57,7 +57,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.warn({ event, namespace, lease, holder, why, proof: withIsoTimes(proof) }, message);
   } else if (report.type === 'leader-label') {
     const { change, namespace, pod, election } = report;
-    const message = `${change} the label of ${election}'s leader on Pod ${pod}`;
+    const message = `${change} the leader label of election ${election} on Pod ${pod}`;
     logger.info({ event, change, namespace, pod, election }, message);
   } else if (report.type === 'acquired') {
     const { namespace, lock, session, waitedMs } = report;

@@ -77,7 +77,7 @@ export class Metrics {
   );
   readonly #doubts = this.#counter(
     'leasehold_doubtful_deaths_total',
-    'Leases of terminated holders that the operator left to expire because of clock skew between node and API server, by when the skew occurred.',
+    'Leases of terminated holders that the operator did not release early, because the clocks of the node and the API server disagreed.',
     { why: ['beginning', 'renewal', 'end'] },
   );
   readonly #labels = this.#counter(

@@ -187,7 +187,7 @@ export class Term implements Leadership {
     this.#cancelGrace = this.#clock.schedule(renewDeadline, () => {
       if (!this.valid) return;
       void this.lease.end();
-      const detail = `the work still ran ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
+      const detail = `the work was still running ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
       this.#emit({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
       this.#end('LOST', `leadership of ${name} was lost: ${detail}`);
     });

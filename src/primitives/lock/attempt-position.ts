@@ -51,7 +51,7 @@ function checkReadable(record: LockRecord): void {
   const { name, namespace } = record.lease.metadata;
   throw new LeaseholdError(
     'UNREADABLE_RECORD',
-    `lock ${name} is blocked: its annotation ${HOLDER_PREFIX}${unreadable} cannot be read, so it is unknown whether that holder is alive; make sure that it is not, then remove it with: kubectl annotate lease ${name}${namespace ? ` -n ${namespace}` : ''} ${HOLDER_PREFIX}${unreadable}-`,
+    `lock ${name} is blocked: its annotation ${HOLDER_PREFIX}${unreadable} cannot be read, so it is unknown whether that holder is alive; make sure that the holder has exited, then remove the annotation with: kubectl annotate lease ${name}${namespace ? ` -n ${namespace}` : ''} ${HOLDER_PREFIX}${unreadable}-`,
   );
 }
 

@@ -64,7 +64,7 @@ export function planOf(
     throw invalid(`job ${name}: ${why}`);
   };
   if ((options.every === undefined) === (cron === undefined)) {
-    fail('set either every or cron: exactly one of them');
+    fail('set exactly one of the options "every" and "cron"');
   }
   if (timeZone !== undefined && cron === undefined) {
     fail('timeZone works only with cron: the option every is aligned to the Unix epoch, in UTC');

@@ -118,7 +118,8 @@ export class Arrival {
     let living: ReadonlySet<string> = new Set();
     for (;;) {
       const outdated = new AbortController();
-      const outdate = (): void => outdated.abort(new Error('the arrival is outdated'));
+      const outdate = (): void =>
+        outdated.abort(new Error('this wait at the barrier is no longer valid'));
       session.signal.addEventListener('abort', outdate);
       if (session.signal.aborted) outdate();
       // Repeat the liveness check after a TTL, because an old result does not prove that a party is still alive.

@@ -174,7 +174,7 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
  * the write was based on, and `record` is the current record.
  */
 function whyUnknown(on: StateRecord, record: StateRecord | undefined): string | undefined {
-  if (record?.uid !== on.uid) return 'it was deleted while a write was in flight';
+  if (record?.uid !== on.uid) return 'the Lease was deleted while a write was in flight';
   if (record.forgotten <= on.writes) return undefined;
   return 'too many other clients have written since the response was lost';
 }

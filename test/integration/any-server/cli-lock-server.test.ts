@@ -108,7 +108,7 @@ describe('the locks of a lock server', () => {
       return lines.map((line) => line.replace(flags, ''));
     };
     const onServer = (command: string): string[] => [
-      `perhaps on a lock server: leasehold ${command} -n ${namespace} --server orders`,
+      `perhaps the lock is on a lock server: leasehold ${command} -n ${namespace} --server orders`,
     ];
     expect(await hints('describe', 'order/17')).toEqual(onServer('describe order/17'));
     expect(await hints('release', 'order/17', '--ask')).toEqual(onServer('release order/17 --ask'));
@@ -241,7 +241,7 @@ test('doctor warns about a single lock server replica, and fails if no replica i
   await second?.end();
   const none = await fixture().run('doctor');
   expect(none).toMatchObject({ code: 1 });
-  expect(none.output).toMatch(/^bad +no server of orders runs/m);
+  expect(none.output).toMatch(/^bad +lock server orders is not running/m);
   expect(await fixture().run('ls', '--server', 'orders')).toMatchObject({ code: 69 });
   expect((await fixture().run('ls')).output).toMatch(/^orders +down +0 +0 of 16$/m);
 });

@@ -44,9 +44,9 @@ describe('leasehold release', () => {
     expect(ids).toHaveLength(1);
     expect(kept).toEqual(ids);
     expect(asked.errors).toMatch(/do\s+not\s+use\s+'releaseRequested'\s+ignore/);
-    expect(asked.errors).toMatch(/After 5s it is still held by /);
+    expect(asked.errors).toMatch(/After 5s the lock is still held by /);
     await program.printedToStderr(
-      /somebody asks for lock asked-for: a deployment waits; the command goes on/,
+      /somebody asks for lock asked-for: a deployment waits; the command keeps running/,
     );
     const described = await fixture().run('describe', 'asked-for');
     expect(described.output).toMatch(/Asked +to release it: a deployment waits/);
@@ -178,7 +178,9 @@ describe('leasehold resize', () => {
     await eventually('a waiter', () => fixture().waiters('gpu'));
     const dry = await fixture().run('resize', 'gpu', '--permits', '0', '--dry-run');
     expect(dry).toMatchObject({ code: 0, errors: '' });
-    expect(dry.output).toMatch(/permits +2 now, 0 after this\n +stated +2 by its programs\n/);
+    expect(dry.output).toMatch(
+      /permits +2 now, 0 after this change\n +stated +2 in the configuration of the programs that use it\n/,
+    );
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
@@ -208,10 +210,10 @@ describe('leasehold resize', () => {
     const paused = await run('resize', 'db', '--permits', '0', '--yes');
     expect(paused).toMatchObject({ code: 0, errors: '' });
     expect(paused.output.replaceAll(/\s+/g, ' ')).toContain(
-      'It does not stop programs whose semaphore',
+      'Programs that use it as a semaphore are blocked only if',
     );
     expect(paused.output).toContain(
-      `is paused.\nTo resume it: leasehold resume db -n ${namespace}`,
+      `is paused.\nTo end the pause: leasehold resume db -n ${namespace}`,
     );
     const { leasehold } = await client(cluster, namespace);
     const waiting = leasehold.lock('db').acquire();

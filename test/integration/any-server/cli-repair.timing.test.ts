@@ -18,7 +18,7 @@ test('release --ask reports that the holder has released the lock', async () => 
   held.releaseRequested.addEventListener('abort', () => void held.release(), { once: true });
   const asked = await fixture().run('release', 'given-up', '--ask', '--yes');
   expect(asked).toMatchObject({ code: 0, errors: '' });
-  expect(asked.output).toMatch(/^It was released\.$/m);
+  expect(asked.output).toMatch(/^The lock was released\.$/m);
   await leasehold.close();
 });
 

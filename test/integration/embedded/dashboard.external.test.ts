@@ -331,7 +331,7 @@ needs(BROWSER).describe('the dashboard', () => {
     const take = page.getByRole('button', { name: 'Take by force' });
     const dialog = page.getByRole('dialog');
     await take.click();
-    await dialog.getByText('Two processes may work at once.').waitFor();
+    await dialog.getByText('Two processes might use the lock at once.').waitFor();
     await held.release();
     const taken = await next;
     await dialog.getByRole('button', { name: 'Take by force' }).click();
@@ -383,7 +383,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Close' }).click();
     await remove.click();
     await dialog.getByText('probably billing').waitFor();
-    await dialog.getByText('Two processes may work at once.').waitFor();
+    await dialog.getByText('Two processes might use the lock at once.').waitFor();
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
     await dialog.getByText('The Pod is terminated gracefully.').waitFor();
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
@@ -394,7 +394,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog
       .getByText(/^Pod billing is gone\.|^The session .* of the holder is gone/)
       .waitFor();
-    expect(await dialog.getByText('Two processes may work at once.').count()).toBe(0);
+    expect(await dialog.getByText('Two processes might use the lock at once.').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();
     await page.getByText('sesion=billing').waitFor({ state: 'detached' });
@@ -511,7 +511,7 @@ needs(BROWSER).describe('the dashboard', () => {
 
   it('shows the command that unlocks a stale Terraform state lock', async () => {
     const id = await lockState();
-    await page.getByText(/^anna@ci-7 locked it/).waitFor();
+    await page.getByText(/^anna@ci-7 locked this Terraform state/).waitFor();
     await open('tfstate-default-network');
     await page.getByText(`terraform force-unlock ${id}`).waitFor();
   });
@@ -588,7 +588,7 @@ needs(BROWSER).describe('the dashboard', () => {
       await row.hover();
       const before = await row.boundingBox();
       await lockState();
-      await page.getByText(/^anna@ci-7 locked it/).waitFor();
+      await page.getByText(/^anna@ci-7 locked this Terraform state/).waitFor();
       const after = await row.boundingBox();
       // Browsers scroll by whole pixels.
       expect(Math.abs((after?.y ?? NaN) - (before?.y ?? NaN))).toBeLessThanOrEqual(1);

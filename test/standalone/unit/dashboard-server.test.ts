@@ -92,7 +92,10 @@ it('the dashboard shows only the namespace that the user may read, and names the
   });
   const { actions } = (await (await send('/pages/lock/default/invoices')).json()) as Page;
   expect(actions).toMatchObject([
-    { repair: 'ask', forbidden: 'needs the role leasehold-repair: you may not update leases' },
+    {
+      repair: 'ask',
+      forbidden: 'needs the role leasehold-repair: you are not permitted to update leases',
+    },
     { repair: 'take', forbidden: expect.stringContaining('update, patch, delete') as string },
   ]);
 });

@@ -194,7 +194,7 @@ describe("the dashboard's problem list", () => {
     const resolved = { state: 'resolved', tone: 'good', sentence: 'b holds it.' };
     expect(problemsAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
     expect(problemsAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
-    const free = { ...resolved, since: NOW + 1_000, sentence: 'It is free.' };
+    const free = { ...resolved, since: NOW + 1_000, sentence: 'The lock is free.' };
     expect(problemsAt(NOW + 20_000)).toMatchObject([free]);
     expect(problemsAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
   });
@@ -256,7 +256,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
     expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
-      'The holder has stopped renewing, 60s ago. If it was only frozen, a late write may still come when it wakes up.';
+      'The holder has stopped renewing, 60s ago. If it was only frozen, it might still write to your data when it resumes.';
     expect(await preview(200, session('a', 60))).toMatchObject(calm(silent));
     expect((await preview(200)).risk?.text).toMatch(/^The session .* of the holder is gone/);
   });
@@ -497,13 +497,15 @@ describe('Terraform states in the dashboard', () => {
         tone: 'warn',
         state: 'state locked',
         since: NOW - 180 * 60_000,
-        sentence: expect.stringMatching(/^anna@ci-7 locked it for apply\./) as string,
+        sentence: expect.stringMatching(
+          /^anna@ci-7 locked this Terraform state for apply\./,
+        ) as string,
         command: `TF_WORKSPACE=staging tofu force-unlock ${ID}`,
       },
     ]);
     const { rows, troubles } = refresh(model, NOW, state(undefined));
     expect(rows).toEqual([]);
-    expect(troubles).toMatchObject([{ state: 'resolved', sentence: 'It is free.' }]);
+    expect(troubles).toMatchObject([{ state: 'resolved', sentence: 'The lock is free.' }]);
     expect(troubles[0]).not.toHaveProperty('command');
   });
 

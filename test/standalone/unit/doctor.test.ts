@@ -149,7 +149,7 @@ describe('the Lease check', () => {
     );
     expect(silent).toMatchObject({
       level: 'warning',
-      remedy: 'if its process is gone: leasehold revoke c-1 -n ns',
+      remedy: 'if the process has exited, revoke its session: leasehold revoke c-1 -n ns',
       data: { sessions: 3, silent: ['a-1', 'c-1'] },
     });
     expect(check(session('a-1', 16))[0]?.message).toContain('none of which holds a lock');
@@ -259,8 +259,8 @@ describe('the check for stuck objects', () => {
       {
         level: 'warning',
         message:
-          'a holds lock x, and has probably ended: it renewed 5m10s ago; 1 waits. This ends by itself within about 5m',
-        remedy: 'if its process is gone: leasehold revoke a-1 --now -n ns',
+          'a holds lock x, and has probably ended: it renewed 5m10s ago; 1 waits. This resolves itself within about 5m',
+        remedy: 'if the process has exited, revoke its session: leasehold revoke a-1 --now -n ns',
       },
     ]);
     expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
@@ -334,7 +334,7 @@ describe('the check for stuck objects', () => {
           message:
             'the last run of job report ended with outcome failed (no paper), and is not retried',
           remedy:
-            'find the reason in the log of a; when it is fixed, run the job: leasehold trigger report -n ns',
+            'find the reason in the log of a; when the cause is fixed, run the job: leasehold trigger report -n ns',
         },
       ]);
     });
@@ -397,7 +397,10 @@ describe('the lock server check', () => {
       session('a-1', 60),
     );
     expect(await checkLockServers({}, snapshot)).toMatchObject([
-      { level: 'bad', message: 'no server of orders runs: applications wait for its locks' },
+      {
+        level: 'bad',
+        message: 'lock server orders is not running: applications wait for its locks',
+      },
     ]);
   });
 

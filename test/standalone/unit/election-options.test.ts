@@ -54,7 +54,7 @@ describe('the options of an election', () => {
 
   it('are rejected if the process has already campaigned in that election without options', async () => {
     await (await leasehold.election('web').acquire()).resign();
-    expect(() => leasehold.election('web', chosen)).toThrow('before it campaigns');
+    expect(() => leasehold.election('web', chosen)).toThrow('before you call run() or acquire()');
   });
 });
 

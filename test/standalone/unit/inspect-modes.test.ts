@@ -103,8 +103,8 @@ describe('a lock, semaphore or group', () => {
       '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waits.',
       '  If train-9pl2c should have finished by now, request a release:',
       '  leasehold release config --ask -n ns',
-      '  If the holder hangs, replace it: end train-9pl2c.',
-      '  Only if the holder has exited and still holds the lock:',
+      '  If the holder hangs, restart it: end train-9pl2c.',
+      '  Force the release only if the holder has exited and still holds the lock:',
       '  leasehold release config --force --attempt 5e0c44aa-2 -n ns',
     ]);
     const soon = lock('config', [reader('b', 90)], [['c', 9]]);
@@ -119,25 +119,25 @@ describe('a lock, semaphore or group', () => {
       '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
     );
     expect(adviceOn(disk, sessions)).toEqual([
-      '  Cause: train-x2kq4 holds lock disk, and has probably ended: it renewed 5m50s ago; 1 waits. This ends by itself within about 4m10s.',
-      '  If its process is gone:',
+      '  Cause: train-x2kq4 holds lock disk, and has probably ended: it renewed 5m50s ago; 1 waits. This resolves itself within about 4m10s.',
+      '  If the process has exited, revoke its session:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
   it("gets advice in `leasehold describe` if the holder's container has restarted", () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
-      '  Cause: train-x2kq4 holds lock disk, and has ended: its container was restarted; 1 waits. This ends by itself within about 12s.',
-      '  To free all its locks:',
+      '  Cause: train-x2kq4 holds lock disk, and has ended: its container was restarted; 1 waits. This resolves itself within about 12s.',
+      '  To free all locks of that process:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
   it('gets advice in `leasehold describe` if the first waiter does not acquire the free lock', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
-      '  Cause: the queue of lock disk has not moved for 50s: no holder blocks train-9pl2c, but it does not take the lock, and the reason is unknown.',
+      '  Cause: the queue of lock disk has not moved for 50s: the lock is available to train-9pl2c, but that waiter does not take it, and the reason is unknown.',
       '  Look for failed API requests in the log of the waiter.',
-      '  If no request has failed, replace the waiter: end train-9pl2c.',
+      '  If no request has failed, restart the waiter: end train-9pl2c.',
     ]);
   });
 
@@ -192,7 +192,7 @@ describe('a lock, semaphore or group', () => {
       '',
       'What to do',
       '  Cause: lock gpu has too few permits (3): its next waiter train-m8w6j needs 5.',
-      '  If that limit is no longer needed:',
+      '  To raise the number of permits:',
       '  leasehold resize gpu --permits 5 -n ns',
     ]);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);

@@ -107,7 +107,7 @@ describe('a lock with Pods', () => {
       What to do
         Cause: the queue of lock db has not moved for 60m: Pod holder holds it, and 2
         wait.
-        If Pod holder should have finished by now, delete it:
+        If Pod holder should have finished by now, delete that Pod:
         kubectl delete pod holder -n ns"
     `);
     expect(listed(snapshot, 'lock', true)).toMatchInlineSnapshot(`
@@ -147,7 +147,7 @@ describe('a lock with Pods', () => {
     const text = described(snapshotOf(record(holder, [next]), [], { listed: 'none' }));
     expect(text).toMatch(/Holder +Pod holder\n +Holds +until it ends/);
     expect(text).toContain(`Fence     ${String(7 * 65_536)}`);
-    expect(text).toContain('more Pods may wait');
+    expect(text).toContain('the list of waiting Pods might be incomplete');
   });
 
   it('is shown before it has a Lease, but only in its own namespace', () => {
@@ -255,7 +255,7 @@ describe('doctor', () => {
 
   it.for([
     [[], 'no operator is installed', 'helm install'],
-    [[election(600)], 'does not run', 'kubectl get pods'],
+    [[election(600)], 'is not running', 'kubectl get pods'],
     [[election(1)], 'the cause is unknown', '--reuse-values --set operator.podLocks=true'],
   ] as const)('says why gated Pods are not queued: case %#', ([leases, why, command]) => {
     const [finding] = checkPodLocks('ns', snapshotOf([], [next]), operator([...leases]));

@@ -129,7 +129,7 @@ describe('the view of a schedule', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };
     const { lines } = shown(stored(withRun(parseSchedule(running), PLAN, next, TICK)), session(1));
     expect(lines).toContain('Last run    lost');
-    expect(lines).toContain('  Ended     not recorded by its process');
+    expect(lines).toContain('  Ended     not recorded by the process that ran the job');
   });
 
   it('shows the outcomes of up to four earlier runs in addition to the last run', () => {

@@ -126,7 +126,7 @@ describe('the output of leasehold describe', () => {
       '  has probably ended: it renewed 27s ago; nobody waits.',
       '  No action is needed, because the next waiter frees the',
       '  lock.',
-      '  If its process is gone:',
+      '  If the process has exited, revoke its session:',
       command,
     ]);
     const [first, ...rest] = after(/^What to do/, lines(lock));
@@ -150,7 +150,7 @@ describe('the output of leasehold describe', () => {
       `  1  ${OTHER}  5s      overdue  -12s      5e0c44aa-1`,
       '     void: its process has abandoned this lock request',
       '     challenged: a waiter asks whether this lock request is still active',
-      '     written by a newer leasehold (format 2), so this one never changes it',
+      '     written by a newer leasehold (format 2), so this version never edits it',
       `  2  ${OTHER}  5s      overdue  -12s      5e0c44aa-1`,
     ]);
     expect(lines(view).find((line) => line.startsWith('  1 '))).toMatch(/5e0c44aa-1 {2}void: .*; /);

@@ -139,7 +139,7 @@ it('the operator logs container terminations and label changes, and logs a repea
     message: 'released Lease controller for billing-0_x',
   });
   log(labelled('removed'));
-  expect(lines.pop()?.message).toBe("removed the label of web's leader on Pod web-0");
+  expect(lines.pop()?.message).toBe('removed the leader label of election web on Pod web-0');
   const trouble: Report = { type: 'failed', what: 'watch Pods', error: new Error('refused') };
   for (let times = 0; times < 10; times += 1) log(trouble);
   expect(lines).toHaveLength(1);

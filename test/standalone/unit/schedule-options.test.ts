@@ -22,8 +22,12 @@ describe('the options of a job', () => {
   });
 
   it.each<[string, object, RegExp]>([
-    ['neither every nor cron', { atMost: '1m' }, /one of them/],
-    ['both every and cron', { every: '1m', cron: '* * * * *', atMost: '1m' }, /one of them/],
+    ['neither every nor cron', { atMost: '1m' }, /exactly one of the options/],
+    [
+      'both every and cron',
+      { every: '1m', cron: '* * * * *', atMost: '1m' },
+      /exactly one of the options/,
+    ],
     [
       'a time zone without cron',
       { every: '1m', timeZone: 'UTC', atMost: '1m' },

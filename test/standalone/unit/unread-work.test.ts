@@ -47,7 +47,7 @@ it.each(Object.entries(RUNS))(
     const { leasehold } = cluster.process('first');
     const refused = run(leasehold, rows).catch((error: unknown) => error);
     expect(await cluster.settled(refused)).toEqual(
-      failure('INVALID_ARGUMENT', /read it inside of the work/),
+      failure('INVALID_ARGUMENT', /read it inside of the callback/),
     );
     for (const name of ['a', 'b', 'permits']) expect(cluster.holders(name)).toEqual([]);
     expect(cluster.holders('a', { server: 'orders' })).toEqual([]);

@@ -218,7 +218,7 @@ function reported({ events }: TestProcess): string[] {
 }
 
 const NONE = expect.stringMatching(
-  /^orders: lock server orders does not answer: no server of this name runs .*: check its Pods/,
+  /^orders: lock server orders does not answer: no server of this name is running .*: check its Pods/,
 ) as string;
 
 describe('an unreachable lock server', () => {

@@ -128,7 +128,7 @@ describe('the message of a TIMEOUT error', () => {
       );
     }
     const far = b.server('orders').lock('x').acquire({ timeout: '2s' });
-    await expect(cluster.settled(far)).rejects.toThrow(/2000 ms: another process holds it$/);
+    await expect(cluster.settled(far)).rejects.toThrow(/2000 ms: another process holds the lock$/);
   });
 
   it('explains that numbers are milliseconds if the timeout is a small number such as 30', async () => {

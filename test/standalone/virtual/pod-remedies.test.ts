@@ -97,7 +97,7 @@ describe('a holder that does not work', () => {
     ],
     [
       'holder-not-working',
-      'main does not run (CrashLoopBackOff)',
+      'main is not running (CrashLoopBackOff)',
       () => ({ phase: 'Running', containerStatuses: waiting('CrashLoopBackOff') }),
     ],
   ])(

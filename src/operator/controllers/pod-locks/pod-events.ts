@@ -142,7 +142,7 @@ export class PodEvents {
     }
     const verdict = this.#access.lastVerdict(pod);
     if (verdict === 'unreviewable') {
-      const message = `cannot use ${name}, because the operator may not check the Pod's access. To fix: allow the operator to create SubjectAccessReviews`;
+      const message = `cannot use ${name}, because the operator is not permitted to check the Pod's access. To fix: allow the operator to create SubjectAccessReviews`;
       return warning('LockForbidden', message);
     }
     if (verdict === 'denied') {
