@@ -22,7 +22,7 @@ Each command has its own help, such as 'leasehold exec --help'.`;
 function createProgram(programName: string): Command {
   const program = new Command(programName)
     .description('Distributed locks and leader election on Kubernetes Leases.')
-    .version(VERSION, '-V, --version', 'print the version, and the commit on stderr')
+    .version(VERSION, '-V, --version', 'print the version (the commit goes to stderr)')
     .helpOption('-h, --help', 'print this help')
     .helpCommand(false)
     // List only the names of commands, as kubectl does, so that each summary fits on one line.

@@ -152,7 +152,7 @@ function* unknownAdmission(
   yield {
     check: CHECK,
     level: 'info',
-    message: `admission policies cannot be listed, so it is unknown whether the chart validates the workloads${lacksGate ? ' and adds their scheduling gates' : ''}`,
+    message: `admission policies cannot be listed, so it is unknown whether they validate workloads with Pod locks${lacksGate ? ' and add their scheduling gates' : ''}`,
     remedy: 'apply the manifests with --dry-run=server, and read the warnings',
   };
 }

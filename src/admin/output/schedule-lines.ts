@@ -28,7 +28,7 @@ export function planFields(view: ScheduleView): Fields {
     formatIfSet(atMostSeconds, (most) => `a run may take at most ${durationText(most)}`) ?? [],
     atLeastSeconds ? `runs start at least ${durationText(atLeastSeconds)} apart` : [],
   ].flat();
-  const missed = catchUp === 'last' ? 'the most recent missed run is caught up' : 'skipped';
+  const missed = catchUp === 'last' ? 'only the most recent one is run later' : 'skipped';
   const pause = spanText(backoffSeconds ?? 0);
   const again = `up to ${String(retries)} per failed run, the first after ${pause}`;
   const due = next === null ? '' : `in ${durationText(nextSeconds ?? 0)}, at ${momentText(next)}`;

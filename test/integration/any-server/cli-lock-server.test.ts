@@ -231,7 +231,7 @@ test('doctor warns about a single lock server replica, and fails if no replica i
   const [first, second] = servers;
   await first?.end();
   const one = await served((text) => /single server/.test(text), 'doctor');
-  expect(one.output).toMatch(/^warning +a single server of orders runs/m);
+  expect(one.output).toMatch(/^warning +a single server of orders is running/m);
   // doctor must not suggest starting a lock server locally, because applications in the cluster could not reach a local
   // server.
   expect(one.output).not.toContain('leasehold server');
