@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { PACKAGES, findReleased } from '../release/compatibility/builds.ts';
@@ -14,6 +14,9 @@ const TTL_MS = 15_000;
 let release: string;
 
 const world = useWorld();
+
+// The first run builds all released versions, which can take longer than a test may.
+beforeAll(findReleased, 900_000);
 
 beforeEach(() => {
   release = `e2e-${world().namespace.slice(-8)}`;
@@ -127,7 +130,6 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
 });
 
 test('an upgrade from the last published chart version keeps every lock', async () => {
-  await findReleased();
   const before = join(PACKAGES.released, 'charts/leasehold');
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
   await helm(
