@@ -96,7 +96,10 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   await using stack = new AsyncDisposableStack();
   const { locks, seed, keep, etcdMembers = 1 } = options;
   const directory = keep ?? (await mkdtemp(join(tmpdir(), 'leasehold-chaos-')));
-  if (keep === undefined) stack.defer(() => rm(directory, { recursive: true, force: true }));
+  let isKept = keep !== undefined;
+  stack.defer(async () => {
+    if (!isKept) await rm(directory, { recursive: true, force: true });
+  });
   const cluster = stack.use(await startCluster({ etcdMembers }));
   const namespace = await cluster.createNamespace();
   const { servers, lockServers, ttls, silence, plan } =
@@ -163,14 +166,17 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     endedAt,
     faults: [...scheduler.faults, ...watch.stalls].toSorted((a, b) => a.at - b.at),
   };
-  if (keep !== undefined) {
-    writeFileSync(join(directory, 'faults.json'), JSON.stringify(evidence.faults, undefined, 1));
-  }
+  writeFileSync(join(directory, 'faults.json'), JSON.stringify(evidence.faults, undefined, 1));
   const { checker, violations: found } = await judge(evidence, slots);
   const violations = [
     ...crashes.map((message): Violation => ({ rule: 'error', message })),
     ...found,
   ];
+  if (violations.length > 0) {
+    // The seed repeats the faults but not the timing, so the histories may be the only evidence.
+    isKept = true;
+    process.stderr.write(`the histories are kept in ${directory}\n`);
+  }
   const timelines: string[] = [];
   for (const violation of violations.slice(0, MAX_TIMELINES)) {
     timelines.push(await renderViolation(violation, evidence, slots));

@@ -29,7 +29,7 @@ Leases on two real API servers first, and then locks on three lock servers.
   --restore        instead, restore etcd from snapshots and follow docs/operations/restore.md; needs PostgreSQL
   --report <file>  also write the report of the run on Leases to this file
   --only <a,b>     only faults with these prefixes, such as kill,link, or 'none'
-  --keep <dir>     keep the histories in this directory
+  --keep <dir>     keep the histories in this directory (default: in a temporary one, and only after a violation)
   --gap            print the events around the longest gap between two holders
 `;
 
