@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import type { Pair } from './pairs.ts';
 import type { Result, Results } from './results.ts';
-import { SUITES } from './suites.ts';
+import { isSupported, SUITES } from './suites.ts';
 
 const path = join(import.meta.dirname, '../../../docs/design/reliability.md');
 const BEGIN = '<!-- begin: written by `npm run versions` -->';
@@ -20,14 +20,15 @@ export async function writePage(pairs: readonly Pair[], results: Results): Promi
 }
 
 function renderResults(pairs: readonly Pair[], results: Results): string {
-  const rows = pairs.map(({ name, kubernetes, storage }) => {
+  const rows = pairs.map((pair) => {
+    const { name, kubernetes, storage } = pair;
     const found = results[name] ?? {};
     const commits = SUITES.flatMap((suite) => found[suite]?.commit ?? []);
     const cells = [
       `\`${name}\``,
       kubernetes,
       `${storage.kind} ${storage.version}`,
-      ...SUITES.map((suite) => summary(found[suite])),
+      ...SUITES.map((suite) => (isSupported(suite, pair) ? summary(found[suite]) : 'needs 1.30')),
       [...new Set(commits)].map((commit) => `\`${commit}\``).join(', '),
     ];
     return `| ${cells.join(' | ')} |`;

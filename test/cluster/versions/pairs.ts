@@ -3,6 +3,7 @@ import { pinnedVersion } from '../../../harness/cluster/binaries.ts';
 
 /** The older Kubernetes versions to test. harness/cluster/go.mod pins the newest version, which all other tests use. */
 const OLDER_KUBERNETES = [
+  '1.29.6',
   '1.30.14',
   '1.31.14',
   '1.32.13',

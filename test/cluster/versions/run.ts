@@ -5,7 +5,7 @@ import { writePage } from './page.ts';
 import { allPairs, choosePairs, type Pair } from './pairs.ts';
 import { findPrograms } from './programs.ts';
 import { isCurrent, readResults, writeResults } from './results.ts';
-import { runSuite, type Suite, SUITES } from './suites.ts';
+import { isSupported, runSuite, type Suite, SUITES } from './suites.ts';
 
 const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <n>] [--again] [--build-only]
 
@@ -45,8 +45,10 @@ async function main(): Promise<void> {
   const pairs = await allPairs();
   const earlier = await readResults();
   const chosen = choosePairs(pairs, positionals);
-  const missing = ({ name }: Pair): Suite[] =>
-    suites.filter((suite) => values.again || !isCurrent(earlier[name]?.[suite]));
+  const missing = (pair: Pair): Suite[] =>
+    suites
+      .filter((suite) => isSupported(suite, pair))
+      .filter((suite) => values.again || !isCurrent(earlier[pair.name]?.[suite]));
 
   // Run one build at a time, because a build uses every core. The test suites mostly wait, so they can run in parallel.
   let built: Promise<unknown> = Promise.resolve();

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { open, readFile } from 'node:fs/promises';
+import { open, readFile, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
 import type { Pair } from './pairs.ts';
@@ -18,6 +18,11 @@ const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
 };
 
 export type Suite = (typeof SUITES)[number];
+
+/** Whether a suite can run on a pair. The guard and Pod locks need the admission policies of Kubernetes 1.30. */
+export function isSupported(suite: Suite, { kubernetes }: Pair): boolean {
+  return !kubernetes.startsWith('1.29.') || (suite !== 'guard' && suite !== 'pod-locks');
+}
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -43,6 +48,8 @@ export async function runSuite(
 ): Promise<Result> {
   const commit = testedCommit();
   const report = `${log}.json`;
+  // If vitest crashes, the report of an earlier run must not count as its result.
+  await rm(report, { force: true });
   const output = await open(log, 'w');
   const { LEASEHOLD_TEST_CLUSTER: _, ...environment } = process.env;
   const vitest = spawn(
