@@ -1,4 +1,4 @@
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
 import { ELECTION, JOB, LOCK, POD_LOCK, PYTHON } from '../../../harness/pods/holders/kinds.ts';
 import { taintOutOfService } from '../../../harness/pods/two-nodes.ts';
 import {
@@ -36,5 +36,10 @@ test(
       ({ event, text }) => event === 'pod-released' && text.includes('"out-of-service"'),
     );
     await expectNoOverlap(pairs);
+
+    await world.kubectl('taint', 'node', failing.name, 'node.kubernetes.io/out-of-service-');
+    expect(
+      await world.kubectl('get', 'node', failing.name, '-o', 'jsonpath={.spec.taints[*].key}'),
+    ).not.toContain('out-of-service');
   },
 );
