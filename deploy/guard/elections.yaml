@@ -155,7 +155,7 @@ spec:
       messageExpression: >-
         'leasehold-guard/delete: ' + (variables.held ? 'held by ' + variables.oldHolder + ' (' + variables.oldPrincipal + ')' : 'free')
         + ', requester ' + variables.me
-        + ': deleting this Lease needs the RBAC verb steal, unless its whole namespace is guarded and the Lease is free or held by the requester'
+        + ': the RBAC verb steal is required to delete a Lease that has another holder, or that is guarded only by its own label'
     - expression: '!variables.write || object.metadata.?managedFields.orValue([]).size() <= 32'
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields may have at most 32 entries'

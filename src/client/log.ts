@@ -61,7 +61,8 @@ const LINES = {
       `started the run of ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
     'run-ended': (event) =>
       `the run of ${event.schedule} for ${event.tick} ended: ${event.outcome}`,
-    'tick-paused': (event) => `${event.schedule} was not run at ${event.tick}, as it is paused`,
+    'tick-paused': (event) =>
+      `${event.schedule} was not run at ${event.tick}, because the job is paused`,
     'member-joined': (event) => `joined group ${event.group}`,
     'member-left': (event) => `left group ${event.group}`,
     'shards-assigned': (event) =>
@@ -91,7 +92,8 @@ const LINES = {
       `the renewal of ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
     'duration-differs': (event) =>
       `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or there could be two leaders at once`,
-    unhealthy: (event) => `not healthy, so not a candidate for ${event.election}: ${event.detail}`,
+    unhealthy: (event) =>
+      `this process is unhealthy, so it does not campaign in election ${event.election}: ${event.detail}`,
     'tick-missed': (event) =>
       `${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,
   } satisfies Partial<Texts>,

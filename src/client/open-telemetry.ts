@@ -38,7 +38,7 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
     description: 'Events of locks, elections and sessions, by type',
   });
   const wait = meter.createHistogram('leasehold.lock.wait', {
-    description: 'Time from asking for a lock to holding it',
+    description: 'Time from requesting a lock to acquiring it',
     ...SECONDS,
   });
   const hold = meter.createHistogram('leasehold.lock.hold', {

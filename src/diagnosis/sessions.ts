@@ -25,7 +25,7 @@ export function diagnoseSession(session: ObservedSession, now: number): SessionP
   if (silentSeconds <= (process === undefined ? 2 : 1) * ttlSeconds) return [];
   const revoke = revokeSession(lease, namespace);
   if (process === undefined) {
-    const cause = `the revoked session ${lease} is left behind, which does no harm`;
+    const cause = `the revoked session ${lease} has not been deleted, which is harmless`;
     return [
       {
         kind: 'not-deleted',

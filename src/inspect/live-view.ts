@@ -234,7 +234,7 @@ export class LiveView {
     const due = this.#heartbeats.unconfirmed(this.serverTime);
     this.#pending = new Map(due.map((one) => [one, this.#pending.get(one) ?? now]));
     if (now - contactAt > WATCH_SECONDS * 1_000 + GRACE_MS) {
-      this.#reconnect('the connection has gone silent', contactAt);
+      this.#reconnect('the API server has stopped sending data', contactAt);
     } else if ([...this.#pending.values()].some((since) => now - since >= GRACE_MS)) {
       // Relist, because another watch from the same resourceVersion might lag as well.
       this.#needsList = true;

@@ -86,5 +86,5 @@ export async function runOperator(
     await probes.stop();
     await leasehold.close();
   }
-  logger.info({ event: 'stopped' }, 'stopped, and resigned');
+  logger.info({ event: 'stopped' }, 'the operator has stopped');
 }

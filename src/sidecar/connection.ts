@@ -29,7 +29,9 @@ export function trackRequest(socket: Socket, response: ServerResponse): Dedicate
       );
     }
     if (!isDedicated(socket) || !response.shouldKeepAlive) {
-      throw invalid('open a new HTTP/1.1 connection for this request alone, and keep it open');
+      throw invalid(
+        'POST /processes needs a dedicated HTTP/1.1 connection that stays open: send it as the first and only request of a new connection',
+      );
     }
     // Node starts the idle timeout when the response has been sent.
     response.once('finish', () => socket.setTimeout(0));

@@ -200,7 +200,9 @@ function rejectMalformed(
 ): void {
   if (!socket.writable) return;
   const isTooLong = code === 'HPE_HEADER_OVERFLOW';
-  const message = isTooLong ? 'path and headers are too long' : 'this is not an HTTP request';
+  const message = isTooLong
+    ? 'the request path and headers are too long'
+    : 'this is not an HTTP request';
   const status = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
   const body = `${JSON.stringify({ code: 'INVALID_ARGUMENT', message })}\n`;
   const head = `content-type: application/json\r\ncontent-length: ${String(body.length)}\r\nconnection: close`;

@@ -52,7 +52,7 @@ export class Processes {
   /** @throws LeaseholdError `LOST` if the process has ended, because nobody would release what it acquires */
   checkNotEnded(id: string | undefined): void {
     if (id === undefined || !this.#ended.has(id)) return;
-    const message = `process ${id} has closed its connection to the sidecar, so it counts as ended: register a new id`;
+    const message = `process ${id} has closed its connection to the sidecar, so the sidecar treats it as terminated: register again with a new id`;
     throw new LeaseholdError('LOST', message);
   }
 }

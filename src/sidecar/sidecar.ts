@@ -128,7 +128,7 @@ export class Sidecar implements Handler {
   }
 
   #register({ id, port }: ProcessParams, { dedicate }: RequestContext): HttpResponse {
-    if (!dedicate) throw invalid('a process can register only over TCP');
+    if (!dedicate) throw invalid('POST /processes needs a TCP connection');
     this.#processes.register(id, port, dedicate);
     return { status: 200, json: { id }, text: '' };
   }

@@ -92,5 +92,5 @@ export function invalid(message: string, options?: ErrorOptions): LeaseholdError
 
 /** Creates the `CLOSED` error. A client throws this error when the application uses the client after `close()`. */
 export function closed(): LeaseholdError {
-  return new LeaseholdError('CLOSED', 'this client was closed: make a new one with connect()');
+  return new LeaseholdError('CLOSED', 'this client was closed: create a new client with connect()');
 }

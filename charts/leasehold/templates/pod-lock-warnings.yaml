@@ -96,7 +96,7 @@ spec:
         ('leasehold.dev/lock' in variables.gates ? variables.kind == 'Pod' :
         !{{ toJson $options }}.exists(name, 'leasehold.dev/' + name in variables.annotations))
       messageExpression: >-
-        "the scheduling gate or annotations of a Pod lock are set, but no lock is named: set 'leasehold.dev/lock: <name>' in " + variables.path + 'metadata.labels'
+        "a scheduling gate or annotation of leasehold is set, but the label with the lock name is missing: set 'leasehold.dev/lock: <name>' in " + variables.path + 'metadata.labels'
     - expression: variables.kind == 'Pod' || variables.invalid == ''
       messageExpression: >-
         'no Pod will start, because ' + variables.invalid

@@ -1,7 +1,7 @@
 {{- with .Values.metrics.serviceMonitor }}
 {{- if and $.Values.operator.enabled .enabled }}
 {{- if not $.Values.metrics.service }}
-{{- fail "metrics.serviceMonitor needs metrics.service, which it selects" }}
+{{- fail "metrics.serviceMonitor needs metrics.service: set it to true, because the ServiceMonitor scrapes that Service" }}
 {{- end }}
 {{- $namespace := .namespace | default (include "leasehold.namespace" $) }}
 apiVersion: monitoring.coreos.com/v1

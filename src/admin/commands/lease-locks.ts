@@ -188,7 +188,7 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
     return 'It is unknown whether the holder is still running. If so, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
   }
   if (!isSilent(session)) {
-    return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
+    return `WARNING: this steals the lock. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
   const left = remainingValidityMs(session);
   const all = `To free all locks of that process: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;

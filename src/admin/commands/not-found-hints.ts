@@ -94,7 +94,7 @@ export async function suggestOtherLocations(
   const { namespace } = cluster;
   const command = cmd`leasehold ${words} -n ${namespace}`;
   if (server === undefined) await suggestOtherNamespaces(words, cluster);
-  else printMessage(`perhaps it is a Lease-based lock, so try without --server: ${command}`);
+  else printMessage(`if the lock is stored in a Lease, omit --server: ${command}`);
   const all = known ?? (await tryListLeases(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
   const others = all
     .filter((one) => one.kind === 'server' && one.namespace === namespace && one.name !== server)

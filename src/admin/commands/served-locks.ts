@@ -242,7 +242,7 @@ function servedLocks(
                 entry,
                 session: await readSession(run.casContext, entry.session),
                 warning:
-                  'WARNING: this is a steal. The server notifies the holder immediately, but cannot stop it, and a paused or partitioned holder misses the notification. Until it notices, two processes may be working, and only the fencing token protects the data that they write.',
+                  'WARNING: this steals the lock. The server notifies the holder immediately, but cannot stop it, and a paused or partitioned holder misses the notification. Until it notices, two processes may be working, and only the fencing token protects the data that they write.',
                 take: () => take(server, name, entry, record.holders),
               },
         noHolderMessage: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,

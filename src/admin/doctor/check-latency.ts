@@ -170,7 +170,7 @@ function failed(
     message: isForbidden
       ? `not measured: not permitted to ${action}`
       : errorOf(outcome, action).message,
-    remedy: isForbidden ? 'see permissions' : 'see the error of the API server',
+    remedy: isForbidden ? 'see permissions' : 'check the error that the API server returned',
   };
 }
 

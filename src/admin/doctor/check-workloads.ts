@@ -52,7 +52,7 @@ export async function checkWorkloads(
     ...unknownAdmission(labelled, bindings),
   ];
   if (findings.length > 0 || labelled.length === 0) return findings;
-  const message = `no mistake was found in ${counted(labelled.length, 'manifest')} with a Pod lock`;
+  const message = `no configuration error was found in ${counted(labelled.length, 'manifest')} with a Pod lock`;
   return [{ check: CHECK, level: 'good', message }];
 }
 
@@ -124,7 +124,7 @@ function* unlisted(lists: readonly WorkloadList[]): Generator<Finding> {
   for (const { resource, failure } of lists) {
     if (failure?.status === FORBIDDEN) forbidden.push(resource);
     else if (failure) {
-      const { message } = errorOf(failure, `check ${resource} for mistakes in Pod locks`);
+      const { message } = errorOf(failure, `check ${resource} for misconfigured Pod locks`);
       yield {
         check: CHECK,
         level: 'warning',
@@ -137,8 +137,8 @@ function* unlisted(lists: readonly WorkloadList[]): Generator<Finding> {
   yield {
     check: CHECK,
     level: 'info',
-    message: `${forbidden.join(', ')} were not checked for mistakes in Pod locks, because you are not permitted to list them`,
-    remedy: 'run this as somebody with the ClusterRole view',
+    message: `${forbidden.join(', ')} were not checked for misconfigured Pod locks, because you are not permitted to list them`,
+    remedy: 'run this as a user with the ClusterRole view',
   };
 }
 

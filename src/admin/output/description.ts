@@ -424,7 +424,7 @@ function* eventLines(
   width: number | undefined,
 ): Generator<string> {
   const known = events?.length === 0 ? 'none' : 'oldest first';
-  const forbidden = 'cannot be read; that needs the verb list on events';
+  const forbidden = 'cannot be shown without the RBAC verb list on events';
   yield '';
   yield* fieldLines([['Events', events ? known : forbidden]]);
   for (const { time, reason, message, type, count } of events ?? []) {

@@ -36,14 +36,14 @@ const EXIT_CODES = plainExitCodesHelp([
 export function addDescribeCommand(program: Command): void {
   const command = program
     .command('describe')
-    .summary('show everything about one lock, election or session')
-    .description('Shows everything about one lock, election or session.')
+    .summary('show details of a lock, election or session')
+    .description('Shows the details of a lock, election or session.')
     .usage('NAME [options]')
     .argument('<name>', 'a lock, an election, or a session')
     .addOption(
       new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
     )
-    .option('--server <name>', 'the lock server that has the lock');
+    .option('--server <name>', 'name of the lock server that manages the lock');
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string, flags: DescribeFlags) => {

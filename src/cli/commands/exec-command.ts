@@ -112,7 +112,7 @@ export function addExecCommand(program: Command): void {
 
 function withPair(text: string, before: Metadata = {}): Metadata {
   const [key = ''] = text.split('=', 1);
-  if (key === '' || key === text) throw new InvalidArgumentError('It has to be key=value.');
+  if (key === '' || key === text) throw new InvalidArgumentError('Use the form key=value.');
   return { ...before, [key]: text.slice(key.length + 1) };
 }
 

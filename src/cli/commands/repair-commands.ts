@@ -181,14 +181,16 @@ export function addRepairCommands(program: Command): void {
     .argument('<name>', 'the lock')
     .addOption(new Option('--ask', 'ask the holder to release the lock').conflicts('force'))
     .addOption(
-      new Option('--reason <text>', 'with --ask: the reason, for the holder').conflicts('force'),
+      new Option('--reason <text>', 'with --ask: a reason to show to the holder').conflicts(
+        'force',
+      ),
     )
     .option('--force', 'take the lock, although its holder may still be working')
     .option(
       '--attempt <id>',
       'the holder to act on, by the ID that the describe command shows as Attempt; use it if the lock has several holders, or a holder annotation is corrupt',
     )
-    .option('--server <name>', 'the lock server that has the lock');
+    .option('--server <name>', 'name of the lock server that manages the lock');
   addRepair(
     release,
     RELEASE_MANUAL,
@@ -202,7 +204,7 @@ export function addRepairCommands(program: Command): void {
     .description('Ends the session of a process, and frees all of its locks at once.')
     .usage('SESSION [options]')
     .argument('<session>', "the session's Lease")
-    .option('--now', 'skip the check whether the session still renews');
+    .option('--now', 'do not check whether the session is still being renewed');
   addRepair(
     revoke,
     REVOKE_MANUAL,

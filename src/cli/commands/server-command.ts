@@ -63,7 +63,7 @@ export function addServerCommand(program: Command): void {
     .summary('run an in-memory lock server, for thousands of locks per second')
     .description('Runs a lock server: much faster than Leases, and as safe.')
     .usage('NAME [options]')
-    .argument('<name>', 'the name by which applications connect')
+    .argument('<name>', 'the server name that applications pass to leasehold.server()')
     .option('--port <number>', 'port for applications; 0 for any free port', '7118')
     .option(
       '--advertise <address>',

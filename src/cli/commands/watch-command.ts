@@ -56,7 +56,9 @@ export function addWatchCommand(program: Command): void {
       new Option('--kind <kind>', "'all' includes the Leases of other programs").choices(['all']),
     )
     .addOption(
-      new Option('--server <name>', 'the lock server that has the lock').conflicts('allNamespaces'),
+      new Option('--server <name>', 'name of the lock server that manages the lock').conflicts(
+        'allNamespaces',
+      ),
     );
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)

@@ -15,7 +15,7 @@ const GAUGES: readonly (readonly [name: string, of: keyof HostStats, help: strin
     'recovering',
     'Partitions that are recovering from a failover. They delay grants until clients have reported the locks that they hold.',
   ],
-  ['locks', 'locks', 'Locks that somebody holds or waits for.'],
+  ['locks', 'locks', 'Locks that have a holder or a waiter.'],
   ['entries', 'entries', 'Current holders and waiters of all locks on this server.'],
 ];
 
@@ -70,7 +70,7 @@ export class ServerMetrics {
       });
     };
     for (const [metric, of, help] of COUNTERS) count(metric, help, () => figureOf(of));
-    count('busy_seconds', 'Time in which the event loop was busy.', busySeconds);
+    count('busy_seconds', 'Total time that the Node.js event loop was busy.', busySeconds);
   }
 
   readonly observe = (event: LeaseholdEvent): void => {

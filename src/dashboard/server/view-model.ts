@@ -86,7 +86,7 @@ export class ViewModel {
       tone: 'good',
       state: 'resolved',
       since: at,
-      sentence: problem.locks ? 'The deadlock is over.' : one,
+      sentence: problem.locks ? 'The deadlock is resolved.' : one,
       affected: '',
       remedy: '',
     };

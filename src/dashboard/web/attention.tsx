@@ -84,7 +84,7 @@ function rowsOf(problem: Problem): Row[] {
 
 function NoProblems() {
   const { state, since } = connection.value;
-  if (state === 'waiting') return <p class="calm">Reading the Leases …</p>;
+  if (state === 'waiting') return <p class="calm">Loading Leases …</p>;
   if (state !== 'live') {
     return <p class="calm">Unknown since {clockText(since, clock.value)}.</p>;
   }

@@ -50,7 +50,9 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
           </small>
         ))}
         {isPartial && (
-          <small class="omitted">Only the latest holders and the next waiters are drawn.</small>
+          <small class="omitted">
+            The chart shows only the latest holders and the first waiters.
+          </small>
         )}
       </figcaption>
     </figure>

@@ -49,7 +49,7 @@ export function Header() {
         type="search"
         value={query.value}
         aria-label="Search"
-        placeholder="Search: a lock, a Pod, or a line of a log"
+        placeholder="Search for a lock or Pod, or paste a log line"
         spellcheck={false}
         onInput={({ currentTarget }) => {
           query.value = currentTarget.value;

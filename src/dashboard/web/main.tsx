@@ -27,7 +27,7 @@ function App() {
                 <List />
               </>
             ) : (
-              <p class="calm">Reading the Leases …</p>
+              <p class="calm">Loading Leases …</p>
             )}
           </>
         )}

@@ -49,7 +49,8 @@ export function* keyProblems(workload: Workload): Generator<WorkloadProblem> {
     yield {
       kind: 'missing-label',
       severity: 'warning',
-      cause: 'the scheduling gate or annotations of a Pod lock are set, but no lock is named',
+      cause:
+        'a scheduling gate or annotation of leasehold is set, but the label with the lock name is missing',
       remedy: [{ text: setLine(`${LOCK_LABEL}: <name>`, `${path}metadata.labels`) }],
     };
   }

@@ -31,7 +31,7 @@ export function clientNodeCredentials(
         const provider = isFields(config.user.exec) ? 'exec plugin' : 'auth-provider';
         throw configError(
           config.source,
-          `${provider} gives no credentials: ${textOf(error).trim()}; log in again if your login has expired`,
+          `${provider} returned no credentials: ${textOf(error).trim()}; log in again if your login has expired`,
           error,
         );
       }

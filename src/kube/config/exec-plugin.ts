@@ -28,7 +28,7 @@ export function execPlugin(
 ): CredentialSource {
   const { source } = config;
   const command = text(exec, 'command');
-  if (command === undefined) throw configError(source, 'exec has no command');
+  if (command === undefined) throw configError(source, 'the exec credential plugin has no command');
   const fault = (what: string): Error => configError(source, `exec plugin ${command}: ${what}`);
   const apiVersion = text(exec, 'apiVersion') ?? `${API}/v1`;
   if (!API_VERSIONS.includes(apiVersion)) throw fault(`unknown apiVersion ${apiVersion}`);
@@ -137,10 +137,11 @@ function parseCredentials(output: string): ObtainedCredentials | string {
   const key = text(status, 'clientKeyData');
   if ((cert === undefined) !== (key === undefined))
     return 'returned a client certificate without a key, or a key without a certificate';
-  if (token === undefined && cert === undefined) return 'gave neither a token nor a certificate';
+  if (token === undefined && cert === undefined)
+    return 'returned neither a token nor a certificate';
   const expires = text(status, 'expirationTimestamp');
   const expiresAt = expires === undefined ? undefined : Date.parse(expires);
-  if (Number.isNaN(expiresAt)) return 'gave an expirationTimestamp that is not a time';
+  if (Number.isNaN(expiresAt)) return 'returned an invalid expirationTimestamp';
   return {
     authorization: token === undefined ? undefined : `Bearer ${token}`,
     certificate: cert === undefined || key === undefined ? {} : { cert, key },

@@ -349,7 +349,9 @@ export class LockServerHost implements ConnectionOwner {
       const isAuthentic =
         !connection.isClosed && (await this.#options.isAuthentic(session, uid, secret));
       if (!isAuthentic)
-        connection.reject(`session ${session} does not exist, or has another secret`);
+        connection.reject(
+          `session ${session} does not exist, or the client sent the wrong secret for it`,
+        );
     } catch {
       connection.reject('the session of the client cannot be read from the API server');
     } finally {

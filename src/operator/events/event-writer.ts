@@ -222,7 +222,7 @@ const normal = (reason: string, message: string): Notice => ({ type: 'Normal', r
 const warning = (reason: string, message: string): Notice => ({ type: 'Warning', reason, message });
 
 function revoked({ session, proof }: ReportOf<'revoked'>): SubjectNotice[] {
-  const why = proof ? causeOf(proof) : 'its process did not renew it for its ttl';
+  const why = proof ? causeOf(proof) : 'its process did not renew it within the TTL';
   const notice = warning('SessionRevoked', `session ${session.name} was revoked: ${why}`);
   const pod = proof && { name: proof.pod, uid: proof.podUid };
   const subject = { apiVersion: LEASE_API_VERSION, kind: 'Lease', ...session };
@@ -265,7 +265,7 @@ function lost({
     [REVOKER.repair]: 'leasehold release --force',
   };
   const actor = names[by] ?? by;
-  const silence = 'was not renewed for its ttl';
+  const silence = 'was not renewed within its TTL';
   const end = 'because its supervisor reported that the process has exited';
   const [onLock, why] = {
     expired: [

@@ -17,10 +17,14 @@ export function observeControllers(registry: Registry, monitor: WorkMonitor): vo
   const histogram = (name: string, help: string, labelNames: string[]): Histogram =>
     new Histogram({ name, help, labelNames, buckets: BUCKETS, registers });
 
-  computed(registry, Gauge)('workqueue_depth', 'Items that wait for a worker.', QUEUE_LABELS, () =>
-    [...monitor.queues].map(({ controller, depth }): Sample => [queueLabels(controller), depth]),
+  computed(registry, Gauge)(
+    'workqueue_depth',
+    'Current depth of the work queue.',
+    QUEUE_LABELS,
+    () =>
+      [...monitor.queues].map(({ controller, depth }): Sample => [queueLabels(controller), depth]),
   );
-  const adds = counter('workqueue_adds_total', 'Items that were queued.', QUEUE_LABELS);
+  const adds = counter('workqueue_adds_total', 'Items added to the work queue.', QUEUE_LABELS);
   const retries = counter(
     'workqueue_retries_total',
     'Failed items that were requeued with backoff.',

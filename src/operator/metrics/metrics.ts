@@ -107,7 +107,7 @@ export class Metrics {
     registerBuildInfo(this.registry);
     this.#leads = new Gauge({
       name: 'leasehold_operator_leader',
-      help: '1 while this operator leads.',
+      help: '1 if this replica is the leader, otherwise 0.',
       registers,
     });
   }
@@ -234,7 +234,7 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
       }),
   );
   observePodLocks(gauge, manager.cache, clock);
-  gauge('leasehold_pods', 'Pods that are watched.', [], () => [[{}, pods.size]]);
+  gauge('leasehold_pods', 'Pods in the cache of the operator.', [], () => [[{}, pods.size]]);
   gauge(
     'leasehold_sessions',
     'Sessions (heartbeat Leases of processes) at the last periodic scan by the leading operator, by state: live, silent (not renewed within the TTL) or blank (revoked).',

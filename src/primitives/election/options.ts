@@ -94,7 +94,10 @@ export function electionSettings(
   const times = timesOf(options);
   const policy = policyOf(options, times.leaseDuration);
   const { identity = defaultIdentity, leaderLabel = false } = options;
-  if (identity === '') throw invalid('identity is empty: the Lease would look free');
+  if (identity === '')
+    throw invalid(
+      'identity must not be empty, because an empty holderIdentity means that there is no leader',
+    );
   return { identity, leaderLabel, ...times, ...policy };
 }
 

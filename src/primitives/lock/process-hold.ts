@@ -111,7 +111,10 @@ export abstract class ProcessHold {
   onReleaseRequested(reason: string): void {
     if (this.#request) return;
     const why = reason === '' ? '' : `: ${reason}`;
-    this.#request = new LeaseholdError('ABORTED', `somebody asks for lock ${this.name}${why}`);
+    this.#request = new LeaseholdError(
+      'ABORTED',
+      `this process was asked to release lock ${this.name}${why}`,
+    );
     this.observe({ type: 'release-requested', ...this.eventFields, reason });
     this.#requested?.abort(this.#request);
   }

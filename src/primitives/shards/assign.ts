@@ -45,7 +45,8 @@ export function assign(members: readonly string[], count: number): readonly stri
     }
     const memberShards = held[best];
     // The bounds leave room for all shards, so this cannot happen.
-    if (!memberShards) throw new Error('no member has room for a shard');
+    if (!memberShards)
+      throw new Error('internal error: every group member has reached its shard limit');
     memberShards.push(shard);
     if (memberShards.length <= maxShards) continue;
     const worst = memberShards.reduce((a, b) => (rankOf(best, a) < rankOf(best, b) ? a : b));

@@ -284,7 +284,11 @@ export class StateCell<State, Operation, Result> {
     }
     this.#hasUnknown = true;
     pending.reject(
-      unknownOutcome(this.name.lease, 'the call ended before the response arrived', reason),
+      unknownOutcome(
+        this.name.lease,
+        'the call was canceled before the API server responded',
+        reason,
+      ),
     );
   }
 

@@ -285,7 +285,9 @@ process.on('message', receive);
 process.on('disconnect', () => {
   if (!command) process.exit();
   if (!command.ending)
-    printMessage('leasehold itself is gone: ending the command that the lock protects');
+    printMessage(
+      'the leasehold process has died and cannot renew the lock: terminating the command',
+    );
   // In a nested `leasehold exec`, the command gets no grace period. The outer `leasehold exec` may have lost its lock
   // and killed our parent, so the command must stop immediately.
   terminateWithoutRequest(isNested() ? clock.now() : undefined);

@@ -75,7 +75,7 @@ export class DirectNetwork {
       // `pause()`.
       pause: () => undefined,
       resume: () => undefined,
-      end: () => soon(() => soon(() => this.#end(pipe, 'the other side has ended it'))),
+      end: () => soon(() => soon(() => this.#end(pipe, 'the peer closed the connection'))),
       destroy: () => this.#end(pipe, 'the connection was reset'),
     };
   }

@@ -117,11 +117,11 @@ describe('the locks of a lock server', () => {
     );
     expect(await hints('ls', '--kind', 'lock')).toEqual(onServer('ls'));
     const inLease = [
-      `perhaps it is a Lease-based lock, so try without --server: leasehold describe order-99 -n ${namespace}`,
+      `if the lock is stored in a Lease, omit --server: leasehold describe order-99 -n ${namespace}`,
     ];
     expect(await hints('describe', 'order-99', '--server', 'orders')).toEqual(inLease);
     expect(await hints('release', 'order-99', '--server', 'orders', '--force')).toEqual([
-      `perhaps it is a Lease-based lock, so try without --server: leasehold release order-99 --force -n ${namespace}`,
+      `if the lock is stored in a Lease, omit --server: leasehold release order-99 --force -n ${namespace}`,
     ]);
   });
 

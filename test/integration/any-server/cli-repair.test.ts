@@ -25,7 +25,7 @@ describe('leasehold release', () => {
     await eventually('a waiter', () => fixture().waiters('taken'));
     const released = await fixture().run('release', 'taken', '--force', '--yes');
     expect(released).toMatchObject({ code: 0, errors: '' });
-    expect(released.output).toMatch(/WARNING: this is a steal/);
+    expect(released.output).toMatch(/WARNING: this steals the lock/);
     expect(released.output).toMatch(/Lock taken was released; granted to /);
     await next.printed(/pid/);
     expect(await first.finished).toMatchObject({ code: 79 });
@@ -46,7 +46,7 @@ describe('leasehold release', () => {
     expect(asked.errors).toMatch(/do\s+not\s+use\s+'releaseRequested'\s+ignore/);
     expect(asked.errors).toMatch(/After 5s the lock is still held by /);
     await program.printedToStderr(
-      /somebody asks for lock asked-for: a deployment waits; the command keeps running/,
+      /this process was asked to release lock asked-for: a deployment waits; the command keeps running/,
     );
     const described = await fixture().run('describe', 'asked-for');
     expect(described.output).toMatch(/Asked +to release it: a deployment waits/);

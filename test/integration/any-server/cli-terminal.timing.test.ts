@@ -21,7 +21,7 @@ needs(TERMINAL).test('renewals continue while terminal output is blocked by Ctrl
   const before = await renewed();
   await eventually('renewals for a ttl', async () => (await renewed()) > before + ttlMs);
   program.write('\u0011words\r');
-  await program.printed(/somebody asks for lock ctrl-s; the command keeps running/);
+  await program.printed(/this process was asked to release lock ctrl-s; the command keeps running/);
   await program.printed(/got words/);
   expect(await program.finished).toMatchObject({ code: 0 });
 });

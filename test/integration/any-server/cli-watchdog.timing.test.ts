@@ -56,7 +56,9 @@ test('given a killed exec process, the command and its children are killed withi
   // `exec` is dead, so the renewal time in its session Lease is final. The command must have exited within one TTL of
   // that time.
   expect(gone - stalled - (await lastRenewal('killed'))).toBeLessThan(TTL_MS);
-  expect((await program.finished).errors).toMatch(/^leasehold: leasehold itself is gone: .*\n$/);
+  expect((await program.finished).errors).toMatch(
+    /^leasehold: the leasehold process has died .*\n$/,
+  );
 });
 
 test('given an exec process suspended by SIGSTOP, the command is killed before another process gets the lock', async () => {

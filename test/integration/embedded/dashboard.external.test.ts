@@ -535,7 +535,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await server.stop();
     const early = await start();
     await page.goto(early.address);
-    await page.getByText('Reading the Leases').waitFor();
+    await page.getByText('Loading Leases').waitFor();
     const nothing = page.getByText('No lock, election or job is in use.');
     expect(await nothing.count()).toBe(0);
     server = await ApiServer.start({ port, state: server.state() });

@@ -206,7 +206,7 @@ describe('an unusable exec plugin', () => {
     [{ apiVersion: 'v1' }, /: exec plugin sh: unknown apiVersion v1$/],
     [{ interactiveMode: 'Always' }, /is Always, but standard input is not a terminal$/],
     [{ interactiveMode: 'never' }, /must be Never, IfAvailable or Always, not never$/],
-    [{ command: undefined }, /: exec has no command$/],
+    [{ command: undefined }, /: the exec credential plugin has no command$/],
     [
       { command: 7 },
       /users\[leasehold-test\]\.user\.exec\.command must be a string: put 7 in quotes$/,
@@ -240,12 +240,12 @@ describe('an unusable exec plugin', () => {
     ['echo secret', /printed something that is not JSON$/],
     ['echo []', /printed no ExecCredential with a status$/],
     [`echo '{ "kind": "Status" }'`, /printed no ExecCredential of client.authentication.k8s.io/],
-    [printed({}), /gave neither a token nor a certificate$/],
+    [printed({}), /returned neither a token nor a certificate$/],
     [
       printed({ clientKeyData: 'k' }),
       /returned a client certificate without a key, or a key without a certificate$/,
     ],
-    [printed({ token: 't', expirationTimestamp: 'soon' }), /is not a time$/],
+    [printed({ token: 't', expirationTimestamp: 'soon' }), /invalid expirationTimestamp$/],
   ])('fails with a specific message for the script %s', async (text, message) => {
     await expect(access(script(text))).rejects.toThrow(message);
   });

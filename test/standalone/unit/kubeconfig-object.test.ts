@@ -276,7 +276,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
       failure('CONFIGURATION', /has no context named x; available contexts: loaded-context$/),
     );
     await expect(openCluster({ kubeconfig })).rejects.toEqual(
-      failure('CONFIGURATION', /exec plugin gives no credentials: .*No such file/),
+      failure('CONFIGURATION', /exec plugin returned no credentials: .*No such file/),
     );
   });
 

@@ -74,12 +74,12 @@ test('a process cannot register from another port than it states', async () => {
 
 test('a process cannot register on a reused connection', async () => {
   await send(HEALTH);
-  expect(await send(registration())).toMatch(/400 Bad.*this request alone/s);
+  expect(await send(registration())).toMatch(/400 Bad.*first and only request/s);
 });
 
 test('a process cannot register with Connection: close', async () => {
   const request = registration(undefined, 'Connection: close\r\n');
-  expect(await send(request)).toMatch(/400 Bad.*keep it open/s);
+  expect(await send(request)).toMatch(/400 Bad.*that stays open/s);
 });
 
 test.each([HEALTH, HEALTH.replace('healthz', 'missing'), 'not HTTP\r\n\r\n'])(

@@ -28,7 +28,7 @@ describe('a request to release a lock', () => {
     expect(heard).toBe(1);
     expect(held.releaseRequested.reason).toMatchObject({
       code: 'ABORTED',
-      message: 'somebody asks for lock x: a deployment waits',
+      message: 'this process was asked to release lock x: a deployment waits',
     });
     expect(world.requestsOn('x').filter((one) => / replace$/.test(one))).toEqual(['b replace']);
     await time.advance(60_000);

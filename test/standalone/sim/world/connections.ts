@@ -320,7 +320,7 @@ export class Pipe {
         // The peer has ended the connection. Close this side too. The data that this side has already written is
         // delivered first.
         this.send(end, { kind: 'closed' });
-        this.close(end, 'the other side has ended it');
+        this.close(end, 'the peer closed the connection');
         break;
       case 'closed':
         this.close(end, 'the other side has closed it');
