@@ -28,12 +28,7 @@ export function clientNodeCredentials(
         const view = viewOf(kubeConfig, config);
         await (view.applyToHTTPSOptions?.(options) ?? view.applytoHTTPSOptions?.(options));
       } catch (error) {
-        const provider = isFields(config.user.exec) ? 'exec plugin' : 'auth-provider';
-        throw configError(
-          config.source,
-          `${provider} returned no credentials: ${textOf(error).trim()}; log in again if your login has expired`,
-          error,
-        );
+        throw configError(config.source, describeFailure(config, textOf(error).trim()), error);
       }
       return {
         authorization: authorizationOf(options),
@@ -42,6 +37,15 @@ export function clientNodeCredentials(
       };
     },
   };
+}
+
+function describeFailure({ user }: KubeconfigContext, cause: string): string {
+  const authProvider: unknown = user.authProvider;
+  if (isFields(authProvider) && authProvider.name === 'oidc') {
+    return `auth-provider oidc cannot renew its id-token (${cause}); run any kubectl command to renew it, or use an exec plugin`;
+  }
+  const provider = isFields(user.exec) ? 'exec plugin' : 'auth-provider';
+  return `${provider} returned no credentials: ${cause}; log in again if your login has expired`;
 }
 
 /**

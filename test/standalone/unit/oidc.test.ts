@@ -55,7 +55,7 @@ describe('the auth-provider oidc', () => {
   it('cannot renew an expired id-token, because client-node fails before it contacts the issuer', async () => {
     const { choice, requests } = await loggedIn(idToken(2000));
     await expect(kubeconfigAccess(choice, clock)).rejects.toThrow(
-      /auth-provider gives no credentials: "server" must be an instance of URL; log in again/,
+      /oidc cannot renew its id-token .*; run any kubectl command/,
     );
     expect(requests).toEqual([]);
   });
