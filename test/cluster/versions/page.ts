@@ -21,12 +21,12 @@ export async function writePage(pairs: readonly Pair[], results: Results): Promi
 
 function renderResults(pairs: readonly Pair[], results: Results): string {
   const rows = pairs.map((pair) => {
-    const { name, kubernetes, storage } = pair;
+    const { name, storage } = pair;
     const found = results[name] ?? {};
     const commits = SUITES.flatMap((suite) => found[suite]?.commit ?? []);
     const cells = [
       `\`${name}\``,
-      kubernetes,
+      [...new Set(SUITES.flatMap((suite) => found[suite]?.apiServer ?? []))].join(', '),
       `${storage.kind} ${storage.version}`,
       ...SUITES.map((suite) => (isSupported(suite, pair) ? summary(found[suite]) : 'needs 1.30')),
       [...new Set(commits)].map((commit) => `\`${commit}\``).join(', '),

@@ -51,7 +51,7 @@ function pair(kubernetes: string, kind: StorageKind, version: string): Pair {
   return { name: `${minorOf(kubernetes)}/${storage}`, kubernetes, storage: { kind, version } };
 }
 
-function minorOf(version: string): string {
+export function minorOf(version: string): string {
   return version.split('.', 2).join('.');
 }
 

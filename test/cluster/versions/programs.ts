@@ -1,5 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { mkdir, rm, symlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import {
   cacheRoot,
   findEtcd,
@@ -9,23 +10,30 @@ import {
 } from '../../../harness/cluster/binaries.ts';
 import { buildOnce, type GoBuild, isExecutable } from '../../../harness/cluster/go-build.ts';
 import { type GoModule, writeModule } from './module.ts';
-import type { Pair } from './pairs.ts';
+import { minorOf, type Pair } from './pairs.ts';
 
 const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
 
 /**
  * Finds or builds the binaries of the given API server version and storage backend.
  *
+ * @param prebuilt - kube-apiserver binaries; one of the same minor version is used instead of a build
  * @returns a directory for KUBEBUILDER_ASSETS
  * @throws ClusterUnavailableError if the binaries cannot be built
  */
-export async function findPrograms({ kubernetes, storage }: Pair): Promise<string> {
+export async function findPrograms(
+  { kubernetes, storage }: Pair,
+  prebuilt: readonly string[],
+): Promise<string> {
   const directory = join(
     cacheRoot(),
     'versions',
     `${kubernetes}-${storage.kind}-${storage.version}`,
   );
-  const programs = new Map([['kube-apiserver', await findApiServer(kubernetes)]]);
+  const apiServer =
+    prebuilt.find((file) => minorOf(versionOf(file)) === minorOf(kubernetes)) ??
+    (await findApiServer(kubernetes));
+  const programs = new Map([['kube-apiserver', resolve(apiServer)]]);
   if (storage.kind === 'kine') {
     programs.set('kine', await findKine(storage.version));
     programs.set('etcd', join(import.meta.dirname, 'kine.sh'));
@@ -41,6 +49,14 @@ export async function findPrograms({ kubernetes, storage }: Pair): Promise<strin
     await symlink(program, join(directory, name));
   }
   return directory;
+}
+
+/** Returns the version that a kube-apiserver binary reports, such as `1.36.8`. */
+export function versionOf(apiServer: string): string {
+  const output = execFileSync(resolve(apiServer), ['--version'], { encoding: 'utf8' });
+  const version = /^Kubernetes v(\d+\.\d+\.\d+)/.exec(output)?.[1];
+  if (version === undefined) throw new TypeError(`${apiServer} is not a kube-apiserver`);
+  return version;
 }
 
 async function findApiServer(version: string): Promise<string> {

@@ -7,6 +7,8 @@ import type { Suite } from './suites.ts';
 export interface Result {
   /** The commit that was tested. */
   readonly commit: string;
+  /** The version that the tested kube-apiserver reported. */
+  readonly apiServer: string;
   readonly passed: number;
   /** The names of the failed tests. */
   readonly failed: readonly string[];

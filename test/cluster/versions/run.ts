@@ -8,12 +8,14 @@ import { isCurrent, readResults, writeResults } from './results.ts';
 import { isSupported, runSuite, type Suite, SUITES } from './suites.ts';
 
 const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <n>] [--again] [--build-only]
+       [--binary <f>]...
 
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
 and updates docs/design/reliability.md. Suites that have passed on a pair are left out until something has changed.
 
   --suite <s>   run only this suite: ${SUITES.join(', ')}
   --jobs <n>    number of pairs tested in parallel (default: 2)
+  --binary <f>  use this kube-apiserver for its minor version, instead of building one
   --again       also run the suites that have already passed
   --build-only  only make sure that the programs exist, and print where
 `;
@@ -24,6 +26,7 @@ async function main(): Promise<void> {
     options: {
       suite: { type: 'string', multiple: true, default: [...SUITES] },
       jobs: { type: 'string', default: '2' },
+      binary: { type: 'string', multiple: true, default: [] },
       again: { type: 'boolean', default: false },
       'build-only': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
@@ -53,7 +56,7 @@ async function main(): Promise<void> {
   // Run one build at a time, because a build uses every core. The test suites mostly wait, so they can run in parallel.
   let built: Promise<unknown> = Promise.resolve();
   const build = async (pair: Pair): Promise<string> => {
-    const assets = built.then(async () => findPrograms(pair));
+    const assets = built.then(async () => findPrograms(pair, values.binary));
     built = assets.catch(() => undefined);
     return assets;
   };

@@ -4,6 +4,7 @@ import { open, readFile, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
 import type { Pair } from './pairs.ts';
+import { versionOf } from './programs.ts';
 import { type Result, testedCommit } from './results.ts';
 
 /** The suites that depend on the API server or its storage, fastest first. */
@@ -75,11 +76,11 @@ export async function runSuite(
   if (found.passed === 0 && found.failed.length === 0) {
     throw new ClusterProcessError(`suite ${suite} did not start on ${pair.name}; see ${log}`);
   }
-  return { ...found, commit };
+  return { ...found, commit, apiServer: versionOf(join(assets, 'kube-apiserver')) };
 }
 
 /** Extracts the number of passed tests and the names of the failed tests from a report. */
-export function outcomeOf({ testResults }: Report): Omit<Result, 'commit'> {
+export function outcomeOf({ testResults }: Report): Pick<Result, 'passed' | 'failed'> {
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
   const failed = tests.filter(({ status }) => status === 'failed');
   // A test file can fail although none of its tests failed. That happens if the file cannot be loaded, or if its setup
