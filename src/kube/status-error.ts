@@ -51,6 +51,12 @@ function explainUnknown({ error, status }: Unknown): string {
   if (textOf(error).includes('failed calling webhook')) {
     return `the API server cannot call an admission webhook (${textOf(error)}); repair that webhook, or exempt this request from it`;
   }
+  if ((status ?? 0) >= 500) {
+    return `server error (${textOf(error)}); if it persists, check the health of the API server and etcd`;
+  }
+  if (status !== undefined) {
+    return `unexpected response (${textOf(error)}); check the address of the API server, and any proxy in front of it`;
+  }
   return `the API server did not respond (${textOf(error)}); check its address and the network`;
 }
 

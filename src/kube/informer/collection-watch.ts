@@ -191,7 +191,8 @@ export class CollectionWatch<Item> {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();
       const error = new Error(`the watch ended with ${String(code)}: ${message}`);
-      return { missed: true, failure: code === GONE ? undefined : noResponse(error) };
+      const failure = { ...noResponse(error), ...(code >= 500 && { status: code }) };
+      return { missed: true, failure: code === GONE ? undefined : failure };
     }
     const item: Listable = event.object();
     const { resourceVersion } = item.metadata;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { noResponse } from '../../../src/kube/outcome.ts';
 import { errorOf } from '../../../src/kube/status-error.ts';
 import { refused } from '../sim/world/responses.ts';
 
@@ -30,4 +31,14 @@ test.each([
   expect(message).toContain(expected);
   expect(message).not.toContain('Role');
   expect(code).toBe(status === 403 ? 'FORBIDDEN' : 'API_ERROR');
+});
+
+test.each([
+  [{}, 'check its address and the network'],
+  [{ status: 500 }, 'check the health of the API server and etcd'],
+  [{ status: 404 }, 'any proxy in front of it'],
+])('an unknown outcome %o is reported with the remedy "%s"', (response, remedy) => {
+  const { code, message } = errorOf({ ...noResponse(new Error('failed')), ...response }, 'list');
+  expect(code).toBe('API_UNREACHABLE');
+  expect(message).toContain(remedy);
 });
