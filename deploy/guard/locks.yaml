@@ -257,7 +257,7 @@ spec:
         && variables.stamps.size() == 1 && has(variables.stamps[0].time) && variables.stamps[0].?manager.orValue('') != 'ancient-changes'
         && timestamp(variables.stamps[0].time) - timestamp(object.metadata.creationTimestamp) >= duration('5s'))
       reason: Forbidden
-      message: 'leasehold-guard/settle: to remove another holder, the Lease must be at least 5 s old, and the write must update spec.renewTime'
+      message: 'leasehold-guard/settle: this write removes another holder from the lock: retry with a new spec.renewTime, once the Lease is at least 5 s old'
     # A grant goes to an entry that waited, and takes over what it said.
     - expression: >-
         !variables.update || variables.granted.all(key,

@@ -31,9 +31,9 @@ const LINES = {
     released: (event) => `released lock ${event.lock}`,
     'group-changed': (event) =>
       `group ${event.group} has ${String(event.members)} members: ${String(event.joined.length)} joined, ${String(event.left.length)} left`,
-    'shard-started': (event) => `started shard ${String(event.shard)} of ${event.shards}`,
+    'shard-started': (event) => `started shard ${String(event.shard)} of shard set ${event.shards}`,
     'shard-ended': (event) =>
-      `ended shard ${String(event.shard)} of ${event.shards}: ${event.reason}`,
+      `ended shard ${String(event.shard)} of shard set ${event.shards}: ${event.reason}`,
   } satisfies Partial<Texts>,
   /** Infrequent events that need no action. */
   info: {
@@ -49,31 +49,32 @@ const LINES = {
     challenge: (event) =>
       `asked session ${event.session} to confirm that it holds lock ${event.lock}`,
     'server-answers': (event) => `lock server ${event.server} is responding`,
-    leading: (event) => `leading ${event.election}`,
+    leading: (event) => `became the leader of election ${event.election}`,
     'resign-requested': (event) =>
-      `this process was asked to resign leadership of ${event.election}`,
-    'leadership-released': (event) => `resigned leadership of ${event.election}`,
+      `this process was asked to resign leadership of election ${event.election}`,
+    'leadership-released': (event) => `resigned leadership of election ${event.election}`,
     preempting: (event) =>
-      `asked ${event.leader} to hand ${event.election} over, because this candidate has a higher priority`,
+      `asked ${event.leader} to hand over the leadership of election ${event.election}, because this candidate has a higher priority`,
     healthy: (event) => `this process is healthy again, and can lead election ${event.election}`,
-    'leader-changed': (event) => `leader of ${event.election}: ${event.leader ?? 'nobody'}`,
+    'leader-changed': (event) =>
+      `leader of election ${event.election}: ${event.leader ?? 'nobody'}`,
     'run-began': (event) =>
-      `started the run of ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
+      `started the run of job ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
     'run-ended': (event) =>
-      `the run of ${event.schedule} for ${event.tick} ended: ${event.outcome}`,
+      `the run of job ${event.schedule} for ${event.tick} ended (${event.outcome})`,
     'tick-paused': (event) =>
-      `${event.schedule} was not run at ${event.tick}, because the job is paused`,
+      `job ${event.schedule} was not run at ${event.tick}, because the job is paused`,
     'member-joined': (event) => `joined group ${event.group}`,
     'member-left': (event) => `left group ${event.group}`,
     'shards-assigned': (event) =>
-      `got ${String(event.assigned)} of the ${String(event.count)} shards of ${event.shards}, which are spread over ${String(event.members)} members`,
+      `got ${String(event.assigned)} of the ${String(event.count)} shards of shard set ${event.shards}, which are spread over ${String(event.members)} members`,
   } satisfies Partial<Texts>,
   /** Conditions that may need attention. */
   warn: {
     'session-warning': (event) =>
       `the session's renewal is overdue: all locks are lost in ${seconds(event.validForMs)} unless the API server answers`,
     'session-revoked': (event) =>
-      `session ${event.session} is dead (${event.proof}, ${seconds(event.unseenMs)}): its locks are free`,
+      `session ${event.session} is dead (no renewal seen for ${seconds(event.unseenMs)}): its locks are free`,
     'session-revived': (event) => `session ${event.session} is alive again`,
     'holder-silent': (event) =>
       `waiting for lock ${event.lock}: its holder ${event.holder} seems dead, and loses it in ${seconds(event.freeInMs)} unless it renews`,
@@ -89,24 +90,24 @@ const LINES = {
     'api-warning': (event) => `the API server warns: ${event.warning}`,
     'server-trouble': (event) => event.error,
     'leadership-warning': (event) =>
-      `the renewal of ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
+      `the renewal of election ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
     'duration-differs': (event) =>
-      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or there could be two leaders at once`,
+      `${event.leader} leads election ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or there could be two leaders at once`,
     unhealthy: (event) =>
       `this process is unhealthy, so it does not campaign in election ${event.election}: ${event.detail}`,
     'tick-missed': (event) =>
-      `${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,
+      `job ${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,
   } satisfies Partial<Texts>,
   error: {
     'session-lost': (event) =>
       `session ${event.session} was lost with all of its locks: ${event.detail}`,
     lost: (event) => `lost lock ${event.lock}: ${event.reason}`,
-    'leadership-lost': (event) => `lost leadership of ${event.election}: ${event.detail}`,
+    'leadership-lost': (event) => `lost leadership of election ${event.election}: ${event.detail}`,
     'run-failed': (event) =>
-      `the run of ${event.schedule} for ${event.tick} ended: ${event.outcome}: ${event.error}`,
+      `the run of job ${event.schedule} for ${event.tick} ended (${event.outcome}): ${event.error}`,
     'membership-lost': (event) => `lost the membership of group ${event.group}: ${event.reason}`,
     'shard-failed': (event) =>
-      `shard ${String(event.shard)} of ${event.shards} failed, and starts again in ${seconds(event.retryInMs)}: ${event.error}`,
+      `shard ${String(event.shard)} of shard set ${event.shards} failed, and starts again in ${seconds(event.retryInMs)}: ${event.error}`,
   } satisfies Partial<Texts>,
 };
 

@@ -38,7 +38,7 @@ export function diagnoseCycle(
   if (!first || (proof === 'possible' && !members.every(isLong))) return undefined;
   const waits = members.map(
     (member) =>
-      `${processName(member)} holds ${member.holds.name} and waits for ${member.waitsFor.name}`,
+      `${processName(member)} holds lock ${member.holds.name} and waits for lock ${member.waitsFor.name}`,
   );
   const text = 'stop only one of these processes, and the others can continue';
   return {

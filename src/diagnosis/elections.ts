@@ -17,7 +17,7 @@ export function diagnoseElection(election: ObservedElection): Problem<'no-leader
     {
       kind: 'no-leader',
       severity: 'warning',
-      cause: `election ${name} has no leader: ${leader ?? 'it'} renewed ${durationText(renewedAgoSeconds ?? 0)} ago, and no candidate takes over`,
+      cause: `election ${name} has no leader: ${leader ?? 'the previous leader'} last renewed the Lease ${durationText(renewedAgoSeconds ?? 0)} ago, and no candidate takes over`,
       remedy: [
         {
           text: 'check whether any candidate is running',

@@ -39,7 +39,7 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
     problems.push({
       kind: 'partitions-unserved',
       severity: 'warning',
-      cause: `${String(partsWithoutServer.length)} of ${String(parts)} partitions of ${name} have no server: locks in these partitions are unavailable`,
+      cause: `${String(partsWithoutServer.length)} of ${String(parts)} partitions of lock server ${name} have no server: locks in these partitions are unavailable`,
       remedy: [
         {
           text: 'if a server has just ended, others take over within seconds; otherwise check the logs of the servers',
@@ -51,7 +51,7 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
     problems.push({
       kind: 'single-server',
       severity: 'warning',
-      cause: `a single server of ${name} is running${server.pod ? `, in Pod ${server.pod}` : ''}: if it ends, applications wait for locks until another one has started`,
+      cause: `lock server ${name} has only one running server${server.pod ? `, in Pod ${server.pod}` : ''}: if it ends, applications wait for locks until another one has started`,
       remedy: [
         { text: 'check why no other Pod is running', command: show },
         { text: 'to add replicas', command: add },

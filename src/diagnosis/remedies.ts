@@ -12,7 +12,7 @@ export function processName({ pod, process, session }: ProcessRef): string {
 
 export function stopProcess(text: string, process: ProcessRef, namespace: string): RemedyStep {
   return process.pod === null
-    ? { text: `${text}: end ${processName(process)}` }
+    ? { text: `${text}: terminate process ${processName(process)}` }
     : { text, command: ['kubectl', 'delete', 'pod', process.pod, '-n', namespace] };
 }
 

@@ -131,7 +131,7 @@ function checkKind(facts: Facts | undefined, free: Facts): Facts {
   if (wanted === 'election' && facts.kind === 'other' && facts.description === 'empty') return free;
   throw new LeaseholdError(
     'FOREIGN_LEASE',
-    `Lease ${facts.lease} cannot be used for this ${String(wanted)} (it is ${facts.kind === 'other' ? facts.description : `a ${String(is)}`}): use another name`,
+    `Lease ${facts.lease} cannot be used for this ${String(wanted)} (${facts.kind === 'other' ? `its type is: ${facts.description}` : `it is ${is === 'election' ? 'an' : 'a'} ${String(is)}`}): use another name`,
   );
 }
 

@@ -36,7 +36,7 @@ export class Liveness {
   problem(): string | undefined {
     const [oldest] = this.#requests;
     if (oldest && this.#clock.now() - oldest.sentAt > WEDGED_AFTER_MS) {
-      return 'an API request is still pending after its timeout';
+      return 'the operator hangs and needs a restart: an API request neither completed nor timed out';
     }
     const now = this.#count();
     const wedged = [...this.#tasks].find(({ since }) => now - since > WEDGED_AFTER_MS);

@@ -199,7 +199,7 @@ export class Session {
 
   /** The reason why the session's locks are lost. Read it only after the session is lost. */
   get loss(): string {
-    return `its session was lost, as ${(this.#lost.signal.reason as Loss).detail}`;
+    return `its session was lost, because ${(this.#lost.signal.reason as Loss).detail}`;
   }
 
   /**

@@ -132,7 +132,7 @@ export class Elections {
     await pause(clock, timeout, signal);
     const limit = new AbortController();
     const cancel = clock.schedule(MAX_POLL_MS, () => {
-      const message = `the API server does not respond, so it is unknown who leads ${election.name}`;
+      const message = `the API server does not respond, so it is unknown who leads election ${election.name}`;
       limit.abort(new LeaseholdError('API_UNREACHABLE', message));
     });
     const status = await rejectOnAbort(election.status({ signal }), limit.signal).finally(cancel);

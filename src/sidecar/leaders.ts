@@ -155,7 +155,7 @@ export class Leaders {
     }
     const election = this.#leasehold.election(name);
     if (!this.#elections.tryTurn(election.name)) {
-      const message = `a program of this Pod uses /elections for ${name}: use either /elections or /leader`;
+      const message = `a program of this Pod uses /elections for election ${name}: use either /elections or /leader`;
       throw new HttpError(409, message);
     }
     const log = (text: string): void => this.#log(`election ${name}: ${text}`);

@@ -34,7 +34,7 @@ export interface LockRequest extends LockAddress {
  * comes last and has no spaces.
  */
 export function lockOf({ name, service }: LockAddress): string {
-  return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
+  return service === undefined ? `lock ${name}` : `served lock ${name} on lock server ${service}`;
 }
 
 /** Acquires locks, read-write locks and semaphore permits for the sidecar's client programs. */

@@ -87,5 +87,5 @@ test('leasehold ls can query a lock server from outside of the Pod network', asy
     const finished = await Program.start(args, environment).finished;
     return finished.code === 0 ? finished : undefined;
   });
-  expect(errors).toContain('nobody holds a lock of server orders');
+  expect(errors).toContain('nobody holds a lock on lock server orders');
 });

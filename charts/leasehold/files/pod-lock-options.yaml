@@ -17,7 +17,7 @@
   fix: name one of the Pod's containers
 - key: leasehold.dev/until
   valid: "!value.startsWith('exited:') || variables.spec.?restartPolicy.orValue('Always') != 'Always'"
-  fix: set restartPolicy to Never or OnFailure, because the container would restart
+  fix: set restartPolicy to Never or OnFailure, as this annotation does not work with restartPolicy Always
 - key: leasehold.dev/at-most
   valid: >-
     value.matches('^[1-9]') && value.matches('^([0-9]{1,3}h)?([0-9]{1,5}m)?([0-9]{1,7}s)?$') &&

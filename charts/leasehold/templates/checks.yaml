@@ -35,7 +35,7 @@
 {{- fail (printf `this upgrade %s, but Pods still use them, such as %s (%d in all). Waiting Pods would never start, and new Pods could run without their lock.
 To keep Pod locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.enabled=true,operator.podLocks=true --set-json 'operator.namespaces=%s'
 To stop using them, first remove the Pods: see "Uninstall" in docs/guides/pod-locks.md
-To upgrade anyway, as when another release takes over, first run: kubectl delete deployment %s -n %s`
+To upgrade anyway, for example because another Helm release will manage these Pods, first run: kubectl delete deployment %s -n %s`
   (include "leasehold.reductionText" $reduction) (first .) (len .) (compact $reduction.before | toJson) $reduction.deployment (include "leasehold.namespace" $)) }}
 {{- end }}
 {{- end }}

@@ -68,9 +68,14 @@ function valueAt(argument: unknown, properties: readonly string[]): unknown {
 function textOf(value: unknown, placeholder: string, where: string): string {
   const isText = typeof value === 'string' && value !== '';
   if (isText || typeof value === 'number' || typeof value === 'bigint') return String(value);
-  const what = value === '' ? 'empty' : value === null ? 'null' : `of type ${typeof value}`;
+  const what =
+    value === ''
+      ? 'empty'
+      : value === null || value === undefined
+        ? String(value)
+        : `of type ${typeof value}`;
   throw new LeaseholdError(
     'INVALID_ARGUMENT',
-    `the name of the lock of ${where} needs a string or number for ${placeholder}, and it is ${what}`,
+    `@Locked on ${where} cannot build the lock name: the argument for ${placeholder} is ${what}; pass a non-empty string or a number`,
   );
 }

@@ -181,8 +181,8 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
   if (pod && session?.state !== 'blank') return podStealWarning(pod, namespace);
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
-    const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
-    return `The holder's session was revoked, so a waiter will free the lock${when}.`;
+    const when = delay > 0 ? `, after the lock-delay of ${seconds(delay)}` : '';
+    return `The holder's session was revoked. Without a forced release, the next waiter frees the lock automatically${when}.`;
   }
   if (!entry || session?.state !== 'present') {
     return 'It is unknown whether the holder is still running. If so, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
@@ -191,9 +191,9 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
     return `WARNING: this steals the lock. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
   const left = remainingValidityMs(session);
-  const all = `To free all locks of that process: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
+  const all = `To free all locks of that process instead of only this one: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
-    ? `The process is dead, paused or partitioned, and its locks have expired. Waiters free them automatically. ${all}`
+    ? `The holder's process is dead, paused or partitioned, and its locks have expired. A forced release is optional, because the next waiter frees the lock automatically. ${all}`
     : `The holder's process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 

@@ -148,7 +148,7 @@ export class RepairRun {
     const { name, uid, resourceVersion } = lease.metadata;
     const about = { apiVersion: LEASE_API_VERSION, kind: 'Lease', namespace, name, uid };
     const subject = { ...about, resourceVersion };
-    const message = `${notice.message}; by ${(await this.user()) ?? 'somebody'}`;
+    const message = `${notice.message}; requested by ${(await this.user()) ?? 'an unknown user'}`;
     const attributed = { ...notice, message };
     const outcome = await writeEvent(transport, subject, attributed, clock.wall());
     if (outcome.kind === 'done') return true;

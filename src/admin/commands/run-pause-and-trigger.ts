@@ -36,11 +36,11 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
       job: name,
       ...(isPause ? { reason: given } : {}),
     });
-    const state = isPause ? 'paused' : 'not paused';
+    const state = isPause ? 'paused already' : 'not paused';
     if (isPaused(record) === isPause) {
       const paused = pauseText(pauseView(record));
       run.line(
-        `Nothing was changed: job ${name} is ${state} already${paused === '' ? '' : `, ${paused}`}.`,
+        `Nothing was changed: job ${name} is ${state}${paused === '' ? '' : `, ${paused}`}.`,
       );
       await run.report({ result: 'already' });
       return 0;
@@ -137,14 +137,14 @@ async function withJob(run: RepairRun, name: string, act: JobAction): Promise<nu
   const job = await findJob(run.casContext, lease);
   if (job) return act(run, job);
   return run.notFound(
-    `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
+    `there is no job ${name} (Lease ${lease}) in namespace ${run.namespace}: check the name and -n`,
     'schedule',
     ['describe', name],
   );
 }
 
 function show(run: RepairRun, name: string, { record, now }: JobSnapshot): void {
-  run.line(`Job ${name} in namespace ${run.namespace}`);
+  run.line(`Scheduled job ${name} in namespace ${run.namespace}`);
   run.facts([
     ['state', stateText(record, now())],
     ['last run', lastText(record, now())],
@@ -154,15 +154,15 @@ function show(run: RepairRun, name: string, { record, now }: JobSnapshot): void 
 function stateText(record: ScheduleRecord, now: number): string {
   const { run } = record;
   const states = [
-    ...(run ? [`running for ${formatSpan(now - run.began)}, in ${run.process}`] : []),
+    ...(run ? [`running for ${formatSpan(now - run.began)} in process ${run.process}`] : []),
     ...(isPaused(record) ? [`paused ${pauseText(pauseView(record))}`.trimEnd()] : []),
   ];
-  return states.length === 0 ? 'waits for its next scheduled run' : states.join('; ');
+  return states.length === 0 ? 'idle until its next scheduled run' : states.join('; ');
 }
 
 function lastText({ last }: ScheduleRecord, now: number): string {
   if (!last) return 'none yet';
-  return `${last.outcome}, ${formatSpan(now - last.began)} ago, in ${last.process}`;
+  return `${last.outcome} (started ${formatSpan(now - last.began)} ago by process ${last.process})`;
 }
 
 async function reportDeleted(run: RepairRun, name: string): Promise<number> {

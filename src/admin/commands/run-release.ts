@@ -143,7 +143,7 @@ async function forceRelease(
   run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
   run.facts([
     ['holder', `${identity}, attempt ${id}`],
-    ...(others > 0 ? [['beside', counted(others, 'other holder')] as const] : []),
+    ...(others > 0 ? [['shared with', counted(others, 'other holder')] as const] : []),
     ['session', `${entry ? `${entry.session}: ` : ''}${sessionText(session)}`],
     [
       'next',
@@ -184,7 +184,7 @@ async function forceRelease(
   const eventWritten = await lock.note({
     type: 'Warning',
     reason: 'ReleasedByForce',
-    message: `${from} lost the lock by leasehold release --force; ${next}`,
+    message: `the lock was taken from ${from} by leasehold release --force; ${next}`,
   });
   await run.report({
     result,

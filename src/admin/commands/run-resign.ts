@@ -123,9 +123,9 @@ function show(run: RepairRun, name: string, term: ShownTerm, flags: ResignFlags)
   const rows: [string, string][] = [
     ['leader', spec?.holderIdentity ?? ''],
     ['since', spec?.acquireTime ?? 'unknown'],
-    ['renewed', `${renewed} (lasts ${String(spec?.leaseDurationSeconds ?? 0)}s)`],
+    ['renewed', `${renewed} (lease duration ${String(spec?.leaseDurationSeconds ?? 0)}s)`],
     ['renewed by', writer ?? 'unknown'],
-    ['in favour of', flags.to ?? 'anybody'],
+    ['next leader', flags.to ?? 'any candidate'],
   ];
   run.facts(rows);
   run.paragraph(warning(writer, flags));

@@ -35,7 +35,7 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
     const semaphore = await find(run.casContext, name, stated);
     if (semaphore) return confirmAndResize(run, semaphore, permits);
     return run.notFound(
-      `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the limit that its programs are configured with`,
+      `nobody holds or waits for semaphore ${name}, so it has no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the limit that its programs are configured with`,
       'lock',
       ['resize', name, '--permits', flags.permits],
     );
@@ -91,7 +91,7 @@ async function confirmAndResize(
     reason: 'Resized',
     message: isPlainLock(semaphore, permits)
       ? `the lock was ${permits === 0 ? 'paused' : 'resumed'}`
-      : `from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs are configured with ${String(stated)}`,
+      : `the limit was changed from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs are configured with ${String(stated)}`,
   });
   const { created, deleted, confirmed } = resized;
   await run.report({ result: 'resized', created, deleted, confirmed, eventWritten });
@@ -122,11 +122,11 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
     [
       'held',
       record
-        ? `${String(heldOf(semaphore))} by ${String(record.holders.length)} ${byHolders}`
+        ? `${counted(heldOf(semaphore), 'permit')} by ${String(record.holders.length)} ${byHolders}`
         : 'none: there is no Lease yet',
     ],
     ['queue', queueText(semaphore)],
-    ['back', undoCommand],
+    ['to undo', undoCommand],
   ]);
   for (const text of consequences(semaphore, permits)) run.paragraph(text);
   if (limit === 0 && permits > 0 && permits !== stated) {
@@ -139,7 +139,8 @@ function queueText({ record }: SemaphoreSnapshot): string {
   if (!record || !first) return emptyQueueText(record);
   // The record has only the first of the waiting Pods.
   const atLeast = record.queue.some(podOfEntry) ? 'at least ' : '';
-  const wanted = first.of === undefined ? '' : `, the first for ${counted(first.weight, 'permit')}`;
+  const wanted =
+    first.of === undefined ? '' : `, the first needs ${counted(first.weight, 'permit')}`;
   return `${atLeast}${String(record.queue.length)} waiting${wanted}`;
 }
 

@@ -191,13 +191,13 @@ function warning(shown: InspectedSession): string {
   if (isPodSession(session.lease)) return podWarning(shown, session.lease.metadata.namespace ?? '');
   if (isAlive) {
     const lives = isObserved
-      ? 'its process is alive. It'
-      : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it`;
+      ? 'the process of this session is alive. It'
+      : `the process of this session renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it`;
     return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then runs concurrently with the next holders: only the fencing token protects the data that they write. If you can, stop the process instead: then it releases its locks.`;
   }
   const left = remainingValidityMs(session);
   return left === 0
-    ? 'The process is dead, paused or partitioned, and its locks have expired. They become free at once, or after their lock-delay.'
+    ? 'The process is dead, paused or partitioned, and its locks have expired. Revoking the session frees them immediately, or after their lock-delay.'
     : `The session is not being renewed. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
@@ -250,7 +250,7 @@ async function writeEvents(
     await run.note(session.lease, {
       type: 'Warning',
       reason: 'SessionRevoked',
-      message: `session of ${session.identity || 'a revoked process'} was revoked by leasehold revoke; freed: ${freed}`,
+      message: `session ${name}${session.identity ? ` of process ${session.identity}` : ''} was revoked by leasehold revoke; locks freed: ${freed}`,
     }),
   ];
   for (const { lease, holders } of written[0] ? locks.slice(0, MAX_NAMES) : []) {

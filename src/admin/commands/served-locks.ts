@@ -102,11 +102,11 @@ function unreachableText(
   inPod: string | undefined,
 ): string {
   if (failures.length === 0) {
-    return `the servers of ${name} are in a failover: run this again in a few seconds`;
+    return `a failover of lock server ${name} is in progress: run this again in a few seconds`;
   }
   const why = describeUnreachable(failures).join('; ');
   const command = inPod ? `: ${inPod}` : '';
-  return `${name} cannot be reached from here (${why}); its Pods are often unreachable from outside the cluster, so run this in a Pod${command}`;
+  return `lock server ${name} cannot be reached from here (${why}); its Pods are often unreachable from outside the cluster, so run this in a Pod${command}`;
 }
 
 /**
@@ -122,7 +122,7 @@ function servedLocks(
 ): LockBackend {
   const { transport, clock, namespace } = cluster;
   const printableName = printable(server.name);
-  const serverText = `server ${printableName}`;
+  const serverText = `lock server ${printableName}`;
   /**
    * Returns the prefix of an Event message, which contains the lock's name. A lock on a lock server has no Lease of its
    * own. The Events of all such locks are therefore attached to the lock server's Lease.
@@ -136,12 +136,12 @@ function servedLocks(
       const { snapshot, locks } = await snapshotOf(cluster, server, reported);
       const missing = PARTITIONS - partitions.length;
       const partitionsText = (count: number): string =>
-        `${counted(count, 'partition')} of ${String(PARTITIONS)} of ${printableName}`;
+        `${serverText}: ${String(count)} of its ${String(PARTITIONS)} partitions`;
       return {
         snapshot,
         facts: locks,
         async printEmpty() {
-          printMessage(`nobody holds a lock of ${serverText} in namespace ${namespace}`);
+          printMessage(`nobody holds a lock on ${serverText} in namespace ${namespace}`);
           await suggestOtherLocations(['ls'], cluster, flags);
         },
         end() {
@@ -152,12 +152,12 @@ function servedLocks(
           }
           if (recovering.length > 0) {
             printMessage(
-              `${partitionsText(recovering.length)} just moved to another server, so the list may be incomplete: run this again`,
+              `${partitionsText(recovering.length)} just moved to another replica, so the list may be incomplete: run this again`,
             );
           }
           if (missing === 0) return 0;
           printMessage(
-            `${partitionsText(missing)} cannot be queried: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
+            `${partitionsText(missing)} cannot be queried, so the list is incomplete. Either a failover is in progress, or a replica cannot be reached from here`,
           );
           return EXIT.unreachable;
         },
@@ -168,7 +168,7 @@ function servedLocks(
       const reported = await findServerLock(server, name);
       if (!reported) {
         printMessage(
-          `nobody holds lock ${printable(name)} of ${serverText} in namespace ${namespace}, or waits for it`,
+          `nobody holds lock ${printable(name)} on ${serverText} in namespace ${namespace}, or waits for it`,
         );
         await suggestOtherLocations(['describe', name], cluster, flags);
         return undefined;
@@ -202,7 +202,7 @@ function servedLocks(
           before = text;
           const { holding = 0, waiting = 0 } = reported ?? {};
           viewer.onConnected(
-            `lock ${printable(name)} of ${serverText}: ${String(holding)} hold it, ${String(waiting)} wait`,
+            `lock ${printable(name)} on ${serverText}: ${counted(holding, 'holder')}, ${counted(waiting, 'waiter')}`,
           );
         } catch (error) {
           if (before === undefined || !isLeaseholdError(error)) throw error;
@@ -222,7 +222,7 @@ function servedLocks(
       const by = attempt === undefined ? '' : ` with attempt ID ${attempt}`;
       return {
         record,
-        title: `${name} of server ${server.name}`,
+        title: `${name} on lock server ${server.name}`,
         argument: [name, '--server', server.name],
         deliveryNote: 'The holder sees the request at once.',
         async ask(reason, holders) {
@@ -245,7 +245,7 @@ function servedLocks(
                   'WARNING: this steals the lock. The server notifies the holder immediately, but cannot stop it, and a paused or partitioned holder misses the notification. Until it notices, two processes may be working, and only the fencing token protects the data that they write.',
                 take: () => take(server, name, entry, record.holders),
               },
-        noHolderMessage: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
+        noHolderMessage: `nobody holds lock ${name} on lock server ${server.name}${by} in namespace ${namespace}`,
         suggestLocations() {
           const how = ask ? ['--ask'] : force ? ['--force'] : [];
           return suggestOtherLocations(['release', name, ...how], cluster, flags);

@@ -121,8 +121,8 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
     return { ...base, level: 'info', message, remedy };
   }
   if (enforced === false) {
-    const message = `the guard: installed, but does not guard namespace ${namespace}: its admission policies check only Leases with the label leasehold.dev/guard=enforced`;
-    const remedy = `start in warn mode to see which clients the admission policies would reject, such as leader election with client-go: ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
+    const message = `the guard (admission policies for Leases) is installed, but not enabled for namespace ${namespace}: the namespace lacks the label ${LABEL}=enforced, so only Leases that have this label themselves are checked`;
+    const remedy = `to enable the guard, start in warn mode, which shows the writes that it would reject (for example, from client-go leader election): ${cmd`kubectl label namespace ${namespace} ${LABEL}=warn`}`;
     return { ...base, level: 'info', message, remedy };
   }
   const message = `the guard: installed; cannot check whether its admission policies apply to namespace ${namespace}`;

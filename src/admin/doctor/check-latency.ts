@@ -170,7 +170,9 @@ function failed(
     message: isForbidden
       ? `not measured: not permitted to ${action}`
       : errorOf(outcome, action).message,
-    remedy: isForbidden ? 'see permissions' : 'check the error that the API server returned',
+    remedy: isForbidden
+      ? 'to measure the latency, run this as a user with that permission'
+      : 'fix that error, and run this command again',
   };
 }
 

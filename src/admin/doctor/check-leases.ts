@@ -77,7 +77,7 @@ function silentSessions({ at, locks, sessions, sessionsWith }: NamespaceLeases):
   const named = shown.map(({ lease }) => lease);
   return {
     ...findingOf('sessions', shown[0].problem, at, data),
-    message: `${count(silent, 'session')} overdue, ${blocking.length === 0 ? 'none of which holds a lock' : `of which ${String(blocking.length)} hold locks`}: ${listed(named, 5)}. Their processes have died, or cannot renew`,
+    message: `${count(silent, 'session')} overdue, ${blocking.length === 0 ? 'none of which holds a lock' : `of which ${String(blocking.length)} ${blocking.length === 1 ? 'holds' : 'hold'} locks`}: ${listed(named, 5)}. Their processes have died, or cannot renew`,
   };
 }
 
@@ -103,7 +103,7 @@ function orphanedLocks({ at, locks, locksWith }: NamespaceLeases): Finding {
   const named = orphaned.map(({ name }) => name);
   return {
     ...findingOf('locks', orphaned[0].problem, at, { locks: locks.length, orphaned: named }),
-    message: `${count(orphaned, 'lock')} whose holder's session (heartbeat Lease) is missing: ${listed(named, 5)}. A waiter frees such a lock after a ttl; without a waiter it stays taken`,
+    message: `${count(orphaned, 'lock')} held by a process whose session (heartbeat Lease) is missing: ${listed(named, 5)}. A waiter frees such a lock after a ttl; without a waiter it stays taken`,
   };
 }
 
@@ -119,7 +119,7 @@ function unreadableWaiters({ at, locksWith }: NamespaceLeases): Finding | undefi
   const named = ignored.map(({ name }) => name);
   return {
     ...findingOf('unreadable', ignored[0].problem, at, { locks: named }),
-    message: `entries in the queue of ${listed(named, 5)} cannot be read, and are ignored`,
+    message: `some queue entries of these locks cannot be read, and are ignored: ${listed(named, 5)}`,
   };
 }
 
@@ -132,7 +132,7 @@ function newerEntries({ locks }: NamespaceLeases): Finding | undefined {
   return {
     check: 'newer-entries',
     level: 'info',
-    message: `a newer version of leasehold wrote holder or waiter annotations of ${listed(named, 5)}: this version respects these annotations and never changes them`,
+    message: `a newer version of leasehold wrote holder or waiter annotations on these locks: ${listed(named, 5)}. This version respects those annotations and never changes them`,
     remedy: 'upgrade this CLI to that version',
     data: { locks: named },
   };

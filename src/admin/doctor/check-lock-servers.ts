@@ -83,7 +83,7 @@ async function checkByQuery(
     return {
       ...about,
       level: 'warning',
-      message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(describeUnreachable(unreachable), 3)})`,
+      message: `lock server ${name}: ${counted(unreachable.length, 'server')} cannot be reached from here (${listed(describeUnreachable(unreachable), 3)})`,
       remedy: `no action is needed if the server is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/guides/lock-server.md#networks-and-service-meshes`,
     };
   }
@@ -97,8 +97,8 @@ async function checkByQuery(
     return {
       ...about,
       level: 'warning',
-      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of ${name}: locks in these partitions are unavailable`,
-      remedy: `no action is needed if a server has just started or stopped; otherwise check the logs of the servers: ${serverPods(name, namespace).show}`,
+      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of lock server ${name}: locks in these partitions are unavailable`,
+      remedy: `no action is needed if a server has just started or stopped; otherwise check the logs of these Pods: ${serverPods(name, namespace).show}`,
     };
   }
   const warnings = states.flatMap(limitWarnings);
@@ -106,12 +106,12 @@ async function checkByQuery(
     return {
       ...about,
       level: 'warning',
-      message: `the servers of ${name}: ${listed([...new Set(warnings)], 3)}`,
+      message: `lock server ${name} is near its limits: ${listed([...new Set(warnings)], 3)}`,
       remedy:
-        'a server rejects requests beyond its limits: hold fewer locks, or spread them over several lock servers',
+        'reduce this load, for example by splitting unrelated applications across lock servers: at a limit, new connections or lock requests are rejected (docs/guides/lock-server.md#limits)',
     };
   }
-  const all = `${counted(servers.length, 'server')} of ${name} can be reached, with room for more locks`;
+  const all = `lock server ${name}: ${counted(servers.length, 'server')} can be reached, with room for more locks`;
   return { ...about, level: 'good', message: all };
 }
 
@@ -130,10 +130,10 @@ export function recoveryOf(
   const lasted = Math.max(0, at - since);
   return {
     level: 'warning',
-    message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
+    message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of lock server ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
     remedy:
       lasted > SLOW_RECOVERY_MS
-        ? 'check the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
+        ? 'check the logs of the servers: a recovery should take only 15s, or 3 times their --ttl'
         : 'no action is needed: a recovery takes 15s, or 3 times the --ttl of the servers',
   };
 }
@@ -152,7 +152,7 @@ export function limitWarnings(state: PartitionStats): string[] {
       limits.ofClient,
       'locks that one client holds or awaits in one partition',
     ),
-    ...near(longestQueue, limits.ofLock, 'callers wait for one lock'),
+    ...near(longestQueue, limits.ofLock, 'waiters for one lock'),
     ...near(entries, limits.ofPartition, 'holders and waiters in a partition'),
   ];
 }

@@ -62,7 +62,7 @@ export function judgeOperator(
   }
   if (found) {
     const of = where ?? '';
-    const message = `the operator of namespace ${of} is not running: ${lastSeen(found, at)}. The locks of crashed containers are freed only after their ttl`;
+    const message = `the operator in namespace ${of} is not running: ${lastSeen(found, at)}. The locks of crashed containers are freed only after their ttl`;
     const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed permanently: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
@@ -123,7 +123,7 @@ function lastSeen(lease: Lease, at: number): string {
   if (!holder) return 'it has no leader';
   const renewed = renewedAt(lease);
   if (renewed === undefined) return `its leader ${holder} has never renewed`;
-  return `its leader ${holder} renewed ${String(Math.round((at - renewed) / 1_000))}s ago`;
+  return `its leader ${holder} last renewed ${String(Math.round((at - renewed) / 1_000))}s ago`;
 }
 
 function renewedAt(lease: Lease): number | undefined {
@@ -138,11 +138,11 @@ function renewedAt(lease: Lease): number | undefined {
  */
 function unknownFinding(namespaces?: readonly string[]): Finding {
   const without =
-    namespaces === undefined ? '' : `: it is not in namespace ${namespaces.join(' or ')}`;
+    namespaces === undefined ? '' : `; it is not in namespace ${namespaces.join(' or ')}`;
   return {
     check: 'operator',
     level: 'info',
-    message: `cannot check whether the operator is running${without}, and you are not permitted to list Leases in all namespaces`,
+    message: `cannot check whether the operator is running, because you are not permitted to list Leases in all namespaces${without}`,
     remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
     data: { installed: null, running: null, namespace: null, version: null, commit: null },
   };

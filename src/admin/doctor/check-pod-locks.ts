@@ -125,7 +125,7 @@ function problemFinding(
   }
   return {
     ...finding,
-    message: `${message}. Its last error: ${error}`,
+    message: `${message}. The operator's last error: ${error}`,
     remedy: remedyText([{ text: 'fix that error' }, ...problem.remedy.slice(1)], commandText),
     data: { ...data, operatorRuns: operator.data?.running ?? null },
   };
@@ -166,14 +166,14 @@ function operatorCause({ data = {} }: Finding): { why: string; remedy: string } 
   }
   if (data.running === false) {
     return {
-      why: `the operator of namespace ${namespace} is not running`,
+      why: `the operator in namespace ${namespace} is not running`,
       remedy: `see why: ${cmd`kubectl get pods -n ${namespace} -l app.kubernetes.io/component=operator`}`,
     };
   }
   const upgrade = helmCmd`helm upgrade ${chart} --reuse-values ${enabled}`;
   return {
     why: data.running
-      ? `the operator of namespace ${namespace} is running, so the cause is unknown`
+      ? `the cause is unknown (the operator in namespace ${namespace} is running)`
       : 'the cause is unknown',
     remedy: `read the Pod's Events. If leasehold has written none, check that an operator is running, that operator.namespaces has this namespace, and that operator.podLocks is on${orNothing(upgrade)}`,
   };

@@ -43,7 +43,7 @@ export function judgeTokens(version: bigint): Finding {
     level: 'warning',
     message: `${size}, and exceed 64 bits: a bigint column or an int64 rejects or truncates them`,
     remedy:
-      'store tokens as numeric(30) in SQL, and as big integers in programs. If you use the script of leasehold fence, run its current version, which widens its table',
+      'store tokens as numeric(30) in SQL, and as arbitrary-precision integers in programs. If you set up a database with the SQL from the command "leasehold fence", generate and apply that SQL again: it widens the token column',
     data,
   };
 }

@@ -126,7 +126,7 @@ function* lockLines(
           : undefined,
       ],
       ['  Metadata', metadataText(holder)],
-      ['  Asked', reason === null ? undefined : `to release it${why}`],
+      ['  Release', reason === null ? undefined : `requested${why}`],
       ['  Fence', holder.fencingToken ?? 'not stored in the Lease yet'],
       ...notesOf(holder).map((note): Field => ['  Note', note]),
     ]);
@@ -225,13 +225,13 @@ function* scheduleLines(view: ScheduleView): Generator<string> {
 function* serverLines(view: LockServerView): Generator<string> {
   const { servers, parts, partsWithoutServer } = view;
   const missing = partsWithoutServer.length;
-  const without = missing === 0 ? '' : `; ${String(missing)} of them have no server`;
+  const without = missing === 0 ? '' : `; ${String(missing)} of them without a server`;
   yield* fieldLines([
     ['Lock server', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(view.state)],
     ['Partitions', `${String(parts)}${without}`],
-    ['Servers', servers.length === 0 ? 'none runs' : String(servers.length)],
+    ['Servers', servers.length === 0 ? 'none running' : String(servers.length)],
   ]);
   for (const { session, sessionState, pod, address, parts: own } of servers) {
     const where = pod === null ? '' : `, Pod ${printable(pod)}`;
@@ -245,18 +245,18 @@ function electionFields(view: ElectionView): Field[] {
   const renewed =
     formatIfSet(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
   const overdue = `overdue after ${durationText(view.leaseDurationSeconds)}`;
-  const whom = formatIfSet(view.resignTo, (name) => `, for ${printable(name)}`) ?? '';
+  const whom = formatIfSet(view.resignTo, (name) => ` in favour of ${printable(name)}`) ?? '';
   return [
     ['Election', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(view.state)],
     ['Leader', formatIfSet(leader, printable) ?? 'nobody'],
-    ['Leads', formatIfSet(leader, () => sinceText(view.ledSeconds, view.since))],
+    ['Leading', formatIfSet(leader, () => sinceText(view.ledSeconds, view.since))],
     ['Renewed', formatIfSet(leader, () => `${renewed}; ${overdue}`)],
     ['Released', last ? undefined : formatIfSet(view.released, (at) => `at ${momentText(at)}`)],
-    ['Before', formatIfSet(last, ({ leader: who }) => printable(who))],
+    ['Last leader', formatIfSet(last, ({ leader: who }) => printable(who))],
     ['  Ended', formatIfSet(last, lastTermText)],
-    ['Changes', `${String(view.transitions)} of leader so far`],
+    ['Changes', `${counted(view.transitions, 'leader change')} so far`],
     [
       'Transfer',
       formatIfSet(
@@ -264,7 +264,7 @@ function electionFields(view: ElectionView): Field[] {
         (to) => `the last leader requested a handover to ${printable(to)}`,
       ),
     ],
-    ['Resign', view.resignRequested ? `the leader was asked to${whom}` : undefined],
+    ['Resign', view.resignRequested ? `the leader was asked to resign${whom}` : undefined],
     [
       'Strategy',
       formatIfSet(view.strategy, (by) => `${printable(by)}: the API server picks the leader`),
@@ -314,16 +314,24 @@ function sessionFields(view: SessionView, context: DescribeContext): Field[] {
     ['Session', view.lease],
     ['Namespace', view.namespace],
     ['State', coloured(view.state)],
-    ['Process', view.process === null ? 'none: revoked' : processText(view, context)],
+    [
+      'Process',
+      view.process === null ? 'unknown: the session was revoked' : processText(view, context),
+    ],
     ['Began', agoText(view.ageSeconds, view.started)],
     ['Renewed', view.podLock ? undefined : agoText(view.renewedAgoSeconds, view.renewed)],
     [
-      'Ttl',
+      'TTL',
       view.podLock
         ? 'none: it belongs to a Pod lock'
         : durationText(view.ttlSeconds) + (left ?? ''),
     ],
-    ['Void', voidAttempts.map(printable).join(' ') || undefined],
+    [
+      'Void',
+      voidAttempts.length === 0
+        ? undefined
+        : `abandoned lock requests: ${voidAttempts.map(printable).join(' ')}`,
+    ],
     [
       'Challenge',
       formatIfSet(
@@ -340,7 +348,7 @@ function stateFields(view: StateView): Field[] {
   return [
     [what === null ? 'State' : titleOf(what), printable(view.name)],
     ...whereFields(view),
-    ['Says', coloured(printable(says))],
+    ['Value', coloured(printable(says))],
     ['Changed', agoText(changedAgoSeconds, changed)],
     ['Writes', `${String(writes)} so far`],
   ];
@@ -354,7 +362,7 @@ function otherFields(view: OtherView): Field[] {
   return [
     ['Lease', view.lease],
     ['Namespace', view.namespace],
-    ['What', `${view.description}: not a lock, election or session`],
+    ['Type', `${view.description} (not a lock, election or session)`],
     ['Holder', formatIfSet(view.holder, printable) ?? 'none'],
     ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
   ];
@@ -438,7 +446,9 @@ function* eventLines(
 
 function* nameLines(title: string, names: readonly string[]): Generator<string> {
   yield '';
-  yield* fieldLines([[title, names.length === 0 ? 'no lock' : `${String(names.length)} of:`]]);
+  yield* fieldLines([
+    [title, names.length === 0 ? 'no lock' : `${counted(names.length, 'lock')}:`],
+  ]);
   for (const name of names) yield `  ${printable(name)}`;
 }
 

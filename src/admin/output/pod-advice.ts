@@ -7,7 +7,7 @@ import { isCopied } from '../../protocol/pod-lock/states.ts';
 export function deletePodAdvice(purpose: string, pod: EntryPod, lockNamespace: string): string {
   if (isCopied(pod, undefined, lockNamespace) === false)
     return `${purpose}: ${commandText(deletion(pod))}`;
-  return `If this Lease was restored from a backup of another namespace, the Pod still uses the original lock, and needs no action. To see which lock the Pod uses: ${describePodCommand(pod)}`;
+  return `If this Lease is a copy that was restored from another namespace, the Pod uses the lock in that namespace, and can keep running. To see which lock the Pod uses: ${describePodCommand(pod)}`;
 }
 
 export function describePodCommand({

@@ -36,7 +36,7 @@ export function planFields(view: ScheduleView): Fields {
     ['Paused', pauseText(view) || undefined],
     ['When', whenText(view)],
     ['Limits', limits.join('; ') || undefined],
-    ['Missed', catchUp ? missed : undefined],
+    ['Missed runs', catchUp ? missed : undefined],
     ['Retries', retries ? again : undefined],
     ['Next', paused ? undefined : due || undefined],
   ];
@@ -44,7 +44,7 @@ export function planFields(view: ScheduleView): Fields {
 
 export function runFields(run: RunView, sessionText: string): Fields {
   return [
-    ['Runs', `for ${durationText(run.ranSeconds)}, since ${momentText(run.began)}`],
+    ['Running', `for ${durationText(run.ranSeconds)}, since ${momentText(run.began)}`],
     ['  Tick', tickText(run)],
     ['  Process', printable(run.process)],
     ['  Session', `${printable(run.session)}, ${sessionText}`],

@@ -76,7 +76,7 @@ Examples
 `;
 
 const EXIT_CODES = exitCodesHelp([
-  ['0', 'a signal stopped leasehold, and no command was given'],
+  ['0', 'without a command: leasehold was stopped by a signal'],
   ['71', 'the address of --http cannot be used'],
 ]);
 

@@ -106,7 +106,8 @@ async function run(database: (typeof DATABASES)[number], flags: FenceFlags): Pro
 
 function fencedTable({ table, lock }: FenceFlags): FencedTable | undefined {
   if (table === undefined) {
-    if (lock !== undefined) throw invalid('--lock needs the --table that it protects');
+    if (lock !== undefined)
+      throw invalid('--lock needs --table: name the table that the lock protects');
     return undefined;
   }
   const path = table.split('.');

@@ -10,12 +10,13 @@ const TIMEOUT_MS = 10_000;
 const MANUAL = `
 Use it as the startup probe of 'leasehold sidecar' or 'leasehold elect --http'.
 Pods with hostNetwork share localhost, so the listener at the port may belong to
-another Pod. All three commands read their Pod from the environment:
+another Pod. To detect that, set these variables with the downward API:
 
   LEASEHOLD_POD_UID  metadata.uid. Clients prefix each URL path with /pods/UID.
                      A sidecar rejects another Pod's UID with HTTP 421.
-  LEASEHOLD_POD_IP   status.podIP and status.hostIP. If they are equal, as with
-  LEASEHOLD_HOST_IP  hostNetwork, requests without /pods/UID get 421, too.
+  LEASEHOLD_POD_IP   status.podIP.
+  LEASEHOLD_HOST_IP  status.hostIP. If both IPs are equal, as with hostNetwork,
+                     requests without /pods/UID get 421, too.
 
 Examples
   leasehold probe

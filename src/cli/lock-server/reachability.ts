@@ -50,7 +50,7 @@ export async function serveIfReachable(
   const { name, namespace } = deps;
   throw new LeaseholdError(
     'SERVER_UNREACHABLE',
-    `applications in the cluster probably cannot reach a lock server on this machine, because this machine cannot reach the Pods of ${name} (${why}). To add servers in the cluster: ${serverPods(name, namespace).add}; if applications do reach this machine, pass its address with --advertise`,
+    `applications in the cluster probably cannot reach a lock server on this machine, because this machine cannot reach the Pods of lock server ${name} (${why}). To add servers in the cluster: ${serverPods(name, namespace).add}; if applications do reach this machine, pass its address with --advertise`,
   );
 }
 

@@ -158,14 +158,14 @@ async function whyProbablyDead(
   transport: Transport,
 ): Promise<string | undefined> {
   if (!session)
-    return 'The session (heartbeat Lease) of the holder is gone. If the holder is still running, it might work concurrently with the next holder for up to one TTL.';
+    return 'The holder counts as dead, because its heartbeat Lease is gone. If its process is in fact still running, it might work concurrently with the next holder until its TTL expires (15s by default).';
   const { state, renewedAgoSeconds } = snapshot.view(session);
   if (state === 'blank') {
-    return 'The session (heartbeat Lease) of the holder was revoked. If the holder is still running, it might work concurrently with the next holder for up to one TTL.';
+    return 'The holder was already declared dead: its heartbeat Lease was revoked. If its process is in fact still running, it might work concurrently with the next holder until its TTL expires (15s by default).';
   }
   if (state === 'overdue') {
-    const ago = renewedAgoSeconds === null ? '' : `, ${durationText(renewedAgoSeconds)} ago`;
-    return `The holder has stopped renewing${ago}. If it was only frozen, it might still write to your data when it resumes.`;
+    const ago = renewedAgoSeconds === null ? '' : ` ${durationText(renewedAgoSeconds)} ago`;
+    return `The holder stopped renewing${ago}. If it was only frozen, it might still write to your data when it resumes.`;
   }
   const { namespace, pod } = session;
   if (pod === undefined) return undefined;

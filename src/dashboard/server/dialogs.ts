@@ -32,10 +32,10 @@ import { lockNamed, previewAction } from './action-preview.ts';
 const DIALOG_TIMEOUT_MS = 600_000;
 
 /**
- * The summary rows of the CLI command that the dialog always keeps: the other holders (`beside`) and the next waiter
+ * The summary rows of the CLI command that the dialog always keeps: the other holders (`shared with`) and the next waiter
  * (`next`). The dashboard may replace all other rows with its own preview.
  */
-const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
+const KEPT_FACTS: ReadonlySet<string> = new Set(['shared with', 'next']);
 
 type Values = Readonly<Record<string, string>>;
 

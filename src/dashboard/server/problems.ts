@@ -196,7 +196,7 @@ function replacedLeader(view: ElectionView): Problem[] {
       since: parseTimestamp(since),
       tone: 'warn',
       state: 'taken over',
-      sentence: `${leader ?? 'Another one'} leads. ${last.leader} stopped renewing.`,
+      sentence: `${leader ?? 'Another candidate'} leads. ${last.leader} stopped renewing.`,
       remedy: `If ${last.leader} still acts as the leader, restart it.`,
     },
   ];

@@ -108,7 +108,7 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
     const who = whoOf(change);
     // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null && from !== process) {
-      endSpan(spans, change, from, `followed by ${process ?? 'another one'}`);
+      endSpan(spans, change, from, `followed by ${process ?? 'another leader'}`);
     }
     if (START_TYPES.has(type)) {
       spans.push({ ...ONGOING, attempt, who, since: parseTimestamp(time), waitedSeconds });
@@ -159,7 +159,7 @@ function endSpan(spans: TrackedSpan[], change: Change, who: string, ending: stri
 }
 
 function endingOf({ type, reason }: Change): string {
-  if (type === 'lost') return `lost: ${reason ?? 'its process has died'}`;
+  if (type === 'lost') return `lost: ${reason ?? 'the holder has died'}`;
   if (type === 'released') return reason ?? type;
   return reason === null ? 'resigned' : `resigned: ${reason}`;
 }

@@ -33,7 +33,7 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
           <Facts
             key={holder.attempt}
             facts={[
-              ['probably', nameOfProcess(holder)],
+              ['probable holder', nameOfProcess(holder)],
               ['node', nodeOf(holder.pod)],
               [
                 'process',
@@ -68,7 +68,10 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
             : 'a waiter takes it over',
         ],
         ['fence', fencingToken],
-        ['holds as', permits === null ? reader : counted(permits, 'permit')],
+        [
+          permits === null ? 'holds as' : 'holds',
+          permits === null ? reader : counted(permits, 'permit'),
+        ],
         ['release requested', releaseRequested === '' ? 'yes' : releaseRequested],
         ['metadata', holder.metadata === null ? 'none' : <code>{metadataText(holder)}</code>],
       ]}

@@ -111,7 +111,7 @@ function ElectionSection({ view }: { view: ElectionView }) {
             ['node', nodeOf(pod)],
             ['since', <Timestamp at={parseTimestamp(since)} />],
             ['renewed', <Timestamp at={parseTimestamp(renewed)} />],
-            ['lasts', `${durationText(leaseDurationSeconds)} after each renewal`],
+            ['Lease expires', `${durationText(leaseDurationSeconds)} after each renewal`],
             ['leader transitions', String(transitions)],
             ['resignation requested', view.resignRequested ? 'yes' : null],
             ['publishes', value],

@@ -50,11 +50,12 @@ export function holderProblem(
   }
   const step = remedyStep(liveness, entry, lock);
   if (!waiter) {
-    const text = 'no action is needed, because the next waiter frees the lock';
+    const text =
+      'no action is needed, because the lock is freed automatically when a process next waits for it';
     return {
       ...base,
       severity: liveness === 'missing' ? 'warning' : 'info',
-      remedy: [{ text }, step],
+      remedy: [{ text }, { ...step, text: `optionally, ${step.text}` }],
     };
   }
   const until = removedAt(liveness, entry, waiter, now);
@@ -70,7 +71,7 @@ function symptom(liveness: NotLive, { renewedAt, lockDelay }: ObservedEntry, now
   const renewal =
     renewedAt === undefined
       ? 'it never renewed'
-      : `it renewed ${durationText((now - renewedAt) / 1_000)} ago`;
+      : `it last renewed ${durationText((now - renewedAt) / 1_000)} ago`;
   const delay = lockDelay === 0 ? '' : ` (its lockDelay is ${durationText(lockDelay)})`;
   switch (liveness) {
     case 'silent':
@@ -93,7 +94,7 @@ function remedyStep(liveness: NotLive, entry: ObservedEntry, lock: ObservedLock)
   // A revocation does not shorten the delay.
   if (lockDelay > 0)
     return removeHolder(
-      'free the lock only if the holder has exited and has no writes in flight',
+      'free the lock now, but only if the holder has exited and has no writes in flight',
       lock,
       id,
     );

@@ -53,5 +53,7 @@ export function ownerName(entry: ObservedEntry, { namespace }: ObservedLock): st
 
 export function waitingText({ queue, beyondQueue }: ObservedLock): string {
   const waiting = queue.filter(mayBeAlive).length + beyondQueue;
-  return waiting === 0 ? 'nobody waits' : `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}`;
+  return waiting === 0
+    ? 'nobody is waiting'
+    : `${String(waiting)} ${waiting === 1 ? 'waiter is' : 'waiters are'} queued`;
 }

@@ -10,7 +10,7 @@ export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   if (pod.end !== undefined || (pod.request ?? pod.invalid) === undefined) return undefined;
   if (pod.invalid !== undefined && (pod.isGated || pod.fence !== undefined)) {
     return podProblem('invalid-request', pod, {
-      cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'might be running without its lock, and'} ${pod.invalid}`,
+      cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'might be running without its lock. Also,'} ${pod.invalid}`,
       remedy: [{ text: 'correct the Pod template, and replace the Pod' }, replacePod(pod)],
     });
   }

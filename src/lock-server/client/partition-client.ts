@@ -257,7 +257,7 @@ export class PartitionClient {
           attempt.reject(
             new LeaseholdError(
               code,
-              `lock ${attempt.name} of server ${this.service.name}: ${message[4]}`,
+              `lock ${attempt.name} on lock server ${this.service.name}: ${message[4]}`,
             ),
           );
         }

@@ -311,7 +311,7 @@ export class LockServerHost implements ConnectionOwner {
     if (size > limits.connections)
       return `the server has ${String(limits.connections)} connections`;
     return memory?.fitsConnections(size, this.#entryBytes()) === false
-      ? 'connections and locks use all the memory of the server'
+      ? 'connections and locks use 100% of the memory budget of the server'
       : undefined;
   }
 

@@ -221,7 +221,7 @@ export class Partition {
           : this.entries >= limits.ofPartition
             ? `this partition has ${String(limits.ofPartition)} holders and waiters`
             : this.#options.isOutOfMemory?.()
-              ? 'connections and locks use all the memory of the server'
+              ? 'connections and locks use 100% of the memory budget of the server'
               : undefined;
     if (limit !== undefined) {
       this.#options.counts.refused += 1;

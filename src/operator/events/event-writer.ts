@@ -239,7 +239,7 @@ function settled({
   // Write no Event if the dead session was only a waiter, or if the lock had no waiters and so was deleted.
   if (!held || holders.length === 0) return [];
   const from = session ? ` from session ${session.name}` : ' from a session that does not exist';
-  const why = proof ? `, as ${causeOf(proof)}` : '';
+  const why = proof ? `, because ${causeOf(proof)}` : '';
   return [aboutLock(report, normal('Reclaimed', `reclaimed${from}${why}; ${next(holders)}`))];
 }
 

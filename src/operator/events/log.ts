@@ -31,9 +31,9 @@ export function operatorLog(logger: EventLogger, clock: Clock): Reporter {
 }
 
 const CLOCK_SKEW_TEXTS: Readonly<Record<Doubt, string>> = {
-  beginning: 'when it was created',
-  renewal: 'when it was last renewed',
-  end: 'when its container ended',
+  beginning: 'when the Lease was created',
+  renewal: 'when the Lease was last renewed',
+  end: "when the holder's container ended",
 };
 
 function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed' }>): void {
@@ -41,12 +41,12 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
   if (report.type === 'revoked') {
     const { session, by, tookMs } = report;
     const proof = report.proof && withIsoTimes(report.proof);
-    logger.info({ event, ...session, by, proof, tookMs }, `revoked ${session.name}`);
+    logger.info({ event, ...session, by, proof, tookMs }, `revoked session ${session.name}`);
   } else if (report.type === 'settled') {
     const { namespace, lock, holders, session, held, tookMs } = report;
     const to = holders.map((holder) => holder.session);
     const fields = { event, namespace, lock, session: session?.name, held, to, tookMs };
-    logger.info(fields, `settled lock ${lock}`);
+    logger.info(fields, `updated the holders and waiters of lock ${lock}`);
   } else if (report.type === 'released') {
     const { namespace, lease, proof, tookMs } = report;
     const message = `released Lease ${lease} for ${proof.holder}`;

@@ -96,7 +96,7 @@ export class Term implements Leadership {
       },
       onLost: ({ reason, detail }) => {
         this.#emit({ type: 'leadership-lost', election: this.name, reason, detail });
-        this.#end('LOST', `leadership of ${this.name} was lost: ${detail}; stop the work`);
+        this.#end('LOST', `leadership of election ${this.name} was lost: ${detail}; stop the work`);
       },
     });
   }
@@ -172,7 +172,10 @@ export class Term implements Leadership {
    */
   async retire(): Promise<void> {
     this.#isLastTerm = true;
-    this.#abortWork('ABORTED', `leadership of ${this.name} is about to be resigned; stop the work`);
+    this.#abortWork(
+      'ABORTED',
+      `leadership of election ${this.name} is about to be resigned; stop the work`,
+    );
     await this.#work;
   }
 
@@ -189,11 +192,11 @@ export class Term implements Leadership {
       void this.lease.end();
       const detail = `the work was still running ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
       this.#emit({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
-      this.#end('LOST', `leadership of ${name} was lost: ${detail}`);
+      this.#end('LOST', `leadership of election ${name} was lost: ${detail}`);
     });
     this.#abortWork(
       'ABORTED',
-      `leadership of ${name} is about to be resigned, as this process is unhealthy: ${problem}; stop the work`,
+      `leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}; stop the work`,
     );
   }
 
@@ -222,7 +225,10 @@ export class Term implements Leadership {
     if (wasRequested) return;
     const { transferTo } = request;
     this.#emit({ type: 'resign-requested', election: this.name, transferTo });
-    this.#abortWork('ABORTED', `the leader of ${this.name} was asked to resign; stop the work`);
+    this.#abortWork(
+      'ABORTED',
+      `the leader of election ${this.name} was asked to resign; stop the work`,
+    );
   }
 
   #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
@@ -242,7 +248,7 @@ export class Term implements Leadership {
   #notPublished(code: 'LOST' | 'ABORTED'): LeaseholdError {
     return new LeaseholdError(
       code,
-      `leadership of ${this.name} ended, so publish() cannot complete`,
+      `leadership of election ${this.name} ended, so publish() cannot complete`,
     );
   }
 
@@ -259,7 +265,7 @@ export class Term implements Leadership {
   async #release(transferTo: string | undefined): Promise<void> {
     if (!this.valid) return;
     this.resignedAt = this.#clock.now();
-    this.#end('ABORTED', `leadership of ${this.name} was resigned`);
+    this.#end('ABORTED', `leadership of election ${this.name} was resigned`);
     const candidacyMs = this.#isLastTerm ? this.#clock.now() - this.#candidate.since : undefined;
     if (!(await this.lease.release(transferTo, candidacyMs))) return;
     this.resignedAt = this.#clock.now();

@@ -66,7 +66,7 @@ export async function findSemaphore(
   stated?: number,
 ): Promise<SemaphoreSnapshot | undefined> {
   if (stated !== undefined && !isPermits(stated)) {
-    throw outOfRange('the number of permits that its programs are configured with', 1, stated);
+    throw outOfRange('the configured number of permits (--stated)', 1, stated);
   }
   const named = leaseName(name);
   const read = unlessNotFound(await casContext.api.get(named.lease), `semaphore ${name}`);

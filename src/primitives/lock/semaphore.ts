@@ -130,7 +130,7 @@ export class Semaphore {
 
   #requestOf({ permits = 1 }: TryPermitOptions): { what: string; weight: number } {
     if (Number.isSafeInteger(permits) && permits >= 1 && permits <= this.permits) {
-      return { what: `a permit of ${this.name}`, weight: permits };
+      return { what: `a permit of semaphore ${this.name}`, weight: permits };
     }
     throw invalid(
       `cannot acquire ${String(permits)} permits of semaphore ${this.name}: request a whole number from 1 to ${String(this.permits)}`,

@@ -29,7 +29,7 @@ export async function checkNoConflictingSpec(
     if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `${name.original} is ${describeSpec(spec)} here, but ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
+      `the name ${name.original} refers to ${describeSpec(spec)} here, but to ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
     );
   }
 }

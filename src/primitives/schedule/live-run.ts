@@ -119,13 +119,13 @@ export class LiveRun implements ScheduledRun {
     if (!this.#begun.attempt.session.valid) {
       return new LeaseholdError(
         'LOST',
-        `the run of ${this.name} is no longer exclusive, because this process lost its session (heartbeat Lease): stop its work, as another run may begin`,
+        `the run of job ${this.name} is no longer exclusive, because this process lost its session (heartbeat Lease): stop its work, as another run may begin`,
       );
     }
     if (this.#clock.now() < this.#until) return undefined;
     return new LeaseholdError(
       'TIMEOUT',
-      `the run of ${this.name} has taken longer than atMost (${this.#limitText()}): stop its work, as another run may begin; raise atMost if it needs more time`,
+      `the run of job ${this.name} has taken longer than atMost (${this.#limitText()}): stop its work, as another run may begin; raise atMost if it needs more time`,
     );
   }
 
@@ -152,5 +152,5 @@ export class LiveRun implements ScheduledRun {
 function stoppedBy(stop: AbortSignal, name: string): LeaseholdError {
   const cause: unknown = stop.reason;
   if (isLeaseholdError(cause, 'CLOSED')) return cause;
-  return new LeaseholdError('ABORTED', `the run of ${name} was told to stop`, { cause });
+  return new LeaseholdError('ABORTED', `the run of job ${name} was told to stop`, { cause });
 }

@@ -216,7 +216,7 @@ export class ShardsRun {
   }
 
   #aborted(why: string, cause?: unknown): LeaseholdError {
-    const message = `${why}: stop the work on this shard of ${this.#context.name}`;
+    const message = `${why}: stop the work on this shard of shard set ${this.#context.name}`;
     return new LeaseholdError('ABORTED', message, { cause });
   }
 }

@@ -111,7 +111,7 @@ export class Shards {
     if (this.#running) {
       throw new LeaseholdError(
         'REENTRANT',
-        `this client already runs the shards of ${this.name}: use one run() at a time`,
+        `this client already runs shard set ${this.name}: use one run() at a time`,
       );
     }
     const running = this.#run(work, options);
@@ -197,7 +197,7 @@ export class AllShards {
     }
     if (shards.count === count) return shards;
     throw invalid(
-      `this process has already declared ${name} with ${String(shards.count)} shards: pass the same count in every call, not ${String(count)}`,
+      `this process has already declared shard set ${name} with ${String(shards.count)} shards: pass the same count in every call, not ${String(count)}`,
     );
   }
 

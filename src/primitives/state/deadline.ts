@@ -40,7 +40,7 @@ export class Deadline {
         : clock.schedule(limit, () => {
             const cause = errorSince(since);
             const why =
-              cause?.message ?? 'wait longer, or see whether the API server can be reached';
+              cause?.message ?? 'raise the timeout, or check that the API server is reachable';
             const message = `the wait for ${what} took longer than ${String(limit)} ms: ${why}${secondsHintSuffix(timeout)}`;
             this.giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
           });

@@ -115,7 +115,7 @@ function fixOfUntil(until: string, spec: Json): string | undefined {
     return "name one of the Pod's containers";
   }
   if (spec.restartPolicy === 'Never' || spec.restartPolicy === 'OnFailure') return undefined;
-  return 'set restartPolicy to Never or OnFailure, because the container would restart';
+  return 'set restartPolicy to Never or OnFailure, as this annotation does not work with restartPolicy Always';
 }
 
 function secondsOf(duration: string): number | undefined {

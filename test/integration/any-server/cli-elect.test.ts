@@ -43,7 +43,9 @@ test('elect kills the command when it loses the leadership, and restarts the com
   expect(BigInt(nextFence ?? 0)).toBeGreaterThan(BigInt(fence ?? 0));
   const { code, errors } = await program.end();
   expect(code).toBe(143);
-  expect(errors).toMatch(/^leasehold: leadership of lost was lost: .*; the command was ended\n$/);
+  expect(errors).toMatch(
+    /^leasehold: leadership of election lost was lost: .*; the command was ended\n$/,
+  );
 });
 
 test('a signal stops a candidate that is still waiting to become leader', async () => {

@@ -104,7 +104,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     ]);
     expect(listed.code, listed.errors).toBe(0);
     expect(listed.output).toMatch(/^order-17 +holding-[0-9a-f]{8} +held /m);
-    expect(diagnosis.output).toMatch(/^good +2 servers of orders can be reached/m);
+    expect(diagnosis.output).toMatch(/^good +lock server orders: 2 servers can be reached/m);
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 

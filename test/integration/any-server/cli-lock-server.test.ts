@@ -218,10 +218,10 @@ describe('the Leases of a lock server', () => {
 
   test('let doctor and shell completion discover the server', async () => {
     const { output } = await served(
-      (text) => /2 servers of orders can/.test(text),
+      (text) => /lock server orders: 2 servers can/.test(text),
       ...['doctor', '--verbose'],
     );
-    expect(output).toMatch(/^good +2 servers of orders can be reached, with room/m);
+    expect(output).toMatch(/^good +lock server orders: 2 servers can be reached, with room/m);
     const offers = await fixture().run('__complete', 'ls', '--server', '');
     expect(offers.output).toMatch(/^orders\tlock server$/m);
   });
@@ -230,8 +230,8 @@ describe('the Leases of a lock server', () => {
 test('doctor warns about a single lock server replica, and fails if no replica is running', async () => {
   const [first, second] = servers;
   await first?.end();
-  const one = await served((text) => /single server/.test(text), 'doctor');
-  expect(one.output).toMatch(/^warning +a single server of orders is running/m);
+  const one = await served((text) => /only one running server/.test(text), 'doctor');
+  expect(one.output).toMatch(/^warning +lock server orders has only one running server/m);
   // doctor must not suggest starting a lock server locally, because applications in the cluster could not reach a local
   // server.
   expect(one.output).not.toContain('leasehold server');

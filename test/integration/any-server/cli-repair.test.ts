@@ -49,7 +49,7 @@ describe('leasehold release', () => {
       /this process was asked to release lock asked-for: a deployment waits; the command keeps running/,
     );
     const described = await fixture().run('describe', 'asked-for');
-    expect(described.output).toMatch(/Asked +to release it: a deployment waits/);
+    expect(described.output).toMatch(/Release +requested: a deployment waits/);
     expect(described.output).toMatch(/Metadata +\{"why":"a report","command":"sh"\}/);
     expect(await fixture().eventsAbout('asked-for')).toEqual(['ReleaseRequested']);
     expect(await program.goOn()).toMatchObject({ code: 0 });
@@ -181,7 +181,9 @@ describe('leasehold resize', () => {
     expect(dry.output).toMatch(
       /permits +2 now, 0 after this change\n +stated +2 in the configuration of the programs that use it\n/,
     );
-    expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
+    expect(dry.output).toMatch(
+      /held +2 permits by 1 holder\n +queue +1 waiting, the first needs 1 permit\n/,
+    );
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
     // The CLI does not wrap the commands that it suggests, so that users can paste them. Exclude those lines from the

@@ -37,7 +37,9 @@ test('revoke warns if the session is still being renewed', async () => {
   const session = (await fixture().mustLease('living')).spec?.holderIdentity ?? '';
   const words = ['revoke', session, '--yes'];
   const dry = await fixture().run(...words, '--dry-run');
-  expect(dry.output).toMatch(/WARNING: its process (is alive|renewed \d+s ago, and may be alive)/);
+  expect(dry.output).toMatch(
+    /WARNING: the process of this session (is alive|renewed \d+s ago, and may be alive)/,
+  );
   const revoked = await fixture().json(0, ...words);
   expect(revoked).toMatchObject({ seenRenewing: true, result: 'revoked' });
   expect(await program.finished).toMatchObject({ code: 79 });
@@ -64,11 +66,11 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   const { annotations = {} } = (await fixture().mustLease('orderly')).metadata;
   expect(Object.keys(annotations)).toEqual(['leasehold.dev/last-term']);
   expect((await fixture().run('describe', 'orderly')).output).toMatch(
-    /^Before +one\n +Ended +\d+s ago, at .*: it was asked to resign$/m,
+    /^Last leader +one\n +Ended +\d+s ago, at .*: it was asked to resign$/m,
   );
   expect(await fixture().eventsAbout('orderly')).toEqual(['AskedToResign']);
   expect((await first.end()).errors).toMatch(
-    /leasehold: the leader of orderly was asked to resign; the command was ended\n$/,
+    /leasehold: the leader of election orderly was asked to resign; the command was ended\n$/,
   );
   expect(await second.goOn()).toMatchObject({ code: 0 });
 });

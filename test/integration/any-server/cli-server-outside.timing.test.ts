@@ -19,7 +19,7 @@ test('a lock server outside the cluster that cannot reach its peers in Pods exit
   const outside = await fixture().run('server', 'orders', '--port', '0', '--http-port', '0');
   expect(outside.code).toBe(69);
   expect(outside.errors).toMatch(
-    /applications in the cluster probably cannot reach a lock server on this machine, because this machine cannot reach the Pods of orders/,
+    /applications in the cluster probably cannot reach a lock server on this machine, because this machine cannot reach the Pods of lock server orders/,
   );
   expect((await fixture().run('ls')).output).toMatch(/^orders +serving +1 +16 of 16$/m);
   await inPod.end();

@@ -82,7 +82,7 @@ test('a job can be paused, triggered and resumed from the CLI', async () => {
   );
   await clients[0]?.leasehold.once('by hand', yearly).resume();
   const dry = await fixture().run('pause', 'by hand', '--dry-run');
-  expect(dry.output).toMatch(/state +waits for its next scheduled run\n/);
+  expect(dry.output).toMatch(/state +idle until its next scheduled run\n/);
   expect(await fixture().run('pause', 'by hand')).toMatchObject({ code: 80 });
   const paused = await fixture().run('pause', 'by hand', '--yes', '--reason', 'migration 42');
   expect(paused.output).toMatch(/To resume it: leasehold resume 'by hand' -n /);

@@ -375,7 +375,7 @@ needs(BROWSER).describe('the dashboard', () => {
     const dialog = page.getByRole('dialog');
     const remove = page.getByRole('button', { name: 'Remove the entry' });
     await remove.click();
-    await dialog.getByText(/^The session .* of the holder is gone/).waitFor();
+    await dialog.getByText(/because its heartbeat Lease is gone/).waitFor();
     await hangingPod('billing');
     await page.getByText('alive and renewing').waitFor();
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
@@ -392,7 +392,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('alive and renewing').waitFor({ state: 'detached' });
     await remove.click();
     await dialog
-      .getByText(/^Pod billing is gone\.|^The session .* of the holder is gone/)
+      .getByText(/^Pod billing is gone\.|because its heartbeat Lease is gone/)
       .waitFor();
     expect(await dialog.getByText('Two processes might use the lock at once.').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();

@@ -256,9 +256,9 @@ describe('the dialog for removing a malformed holder annotation', () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
     expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
-      'The holder has stopped renewing, 60s ago. If it was only frozen, it might still write to your data when it resumes.';
+      'The holder stopped renewing 60s ago. If it was only frozen, it might still write to your data when it resumes.';
     expect(await preview(200, session('a', 60))).toMatchObject(calm(silent));
-    expect((await preview(200)).risk?.text).toMatch(/^The session .* of the holder is gone/);
+    expect((await preview(200)).risk?.text).toMatch(/because its heartbeat Lease is gone/);
   });
 });
 

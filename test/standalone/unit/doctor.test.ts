@@ -211,7 +211,7 @@ describe('the Lease check', () => {
     expect(blocked(1)).toMatchObject({
       message: containing('web-1 probably holds it, and is alive'),
       remedy:
-        'stop the holder first, or the lock could have two holders: end web-1; after the holder has exited, remove its annotation: leasehold release x --force --attempt 0a-1 -n ns',
+        'stop the holder first, or the lock could have two holders: terminate process web-1; after the holder has exited, remove its annotation: leasehold release x --force --attempt 0a-1 -n ns',
     });
     expect(blocked(60)?.remedy).toMatch(/^find out who wrote the annotation/);
   });
@@ -243,7 +243,7 @@ describe('the check for stuck objects', () => {
     expect(stuck(...SESSIONS, waited(301, 400))).toMatchObject([
       {
         level: 'warning',
-        message: 'the queue of lock x has not moved for 5m1s: a holds it, and 1 waits',
+        message: 'the queue of lock x has not moved for 5m1s: a holds it, and 1 waiter is queued',
         remedy: containing('request a release: leasehold release x --ask -n ns'),
         data: { lock: 'x', seconds: 301 },
       },
@@ -259,7 +259,7 @@ describe('the check for stuck objects', () => {
       {
         level: 'warning',
         message:
-          'a holds lock x, and has probably ended: it renewed 5m10s ago; 1 waits. This resolves itself within about 5m',
+          'a holds lock x, and has probably ended: it last renewed 5m10s ago; 1 waiter is queued. This resolves itself within about 5m',
         remedy: 'if the process has exited, revoke its session: leasehold revoke a-1 --now -n ns',
       },
     ]);
@@ -352,7 +352,7 @@ describe('the check for stuck objects', () => {
         level: 'warning',
         data: { proof: 'possible' },
         message: expect.stringMatching(
-          /^deadlock \(possible\): . holds . and waits for ., /,
+          /^deadlock \(possible\): . holds lock . and waits for lock ., /,
         ) as string,
       },
     ]);
@@ -468,7 +468,9 @@ describe('the operator check', () => {
       remedy: containing('kubectl get pods -n leasehold'),
       data: { installed: true, running: false },
     });
-    expect(judged([election('leasehold', 10)]).message).toContain('operator-1 renewed 10s ago');
+    expect(judged([election('leasehold', 10)]).message).toContain(
+      'operator-1 last renewed 10s ago',
+    );
     const { metadata } = election('leasehold', 0);
     expect(judged([{ metadata }]).level).toBe('warning');
   });

@@ -25,7 +25,9 @@ async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
 it('a failed job emits a process warning if there is no onEvent handler', async () => {
   const warnings = await warningsOfFailures(false);
   expect(warnings).toHaveLength(2);
-  expect(warnings[0]).toMatch(/^leasehold: the run of report for .* ended: failed: no paper/);
+  expect(warnings[0]).toMatch(
+    /^leasehold: the run of job report for .* ended \(failed\): no paper/,
+  );
 });
 
 it('a failed job emits no process warning if there is an onEvent handler', async () => {

@@ -100,10 +100,10 @@ describe('a lock, semaphore or group', () => {
 
   it('gets advice in `leasehold describe` if a live holder blocks waiters', () => {
     expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
-      '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waits.',
+      '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waiter is queued.',
       '  If train-9pl2c should have finished by now, request a release:',
       '  leasehold release config --ask -n ns',
-      '  If the holder hangs, restart it: end train-9pl2c.',
+      '  If the holder hangs, restart it: terminate process train-9pl2c.',
       '  Force the release only if the holder has exited and still holds the lock:',
       '  leasehold release config --force --attempt 5e0c44aa-2 -n ns',
     ]);
@@ -119,7 +119,7 @@ describe('a lock, semaphore or group', () => {
       '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
     );
     expect(adviceOn(disk, sessions)).toEqual([
-      '  Cause: train-x2kq4 holds lock disk, and has probably ended: it renewed 5m50s ago; 1 waits. This resolves itself within about 4m10s.',
+      '  Cause: train-x2kq4 holds lock disk, and has probably ended: it last renewed 5m50s ago; 1 waiter is queued. This resolves itself within about 4m10s.',
       '  If the process has exited, revoke its session:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
@@ -127,7 +127,7 @@ describe('a lock, semaphore or group', () => {
 
   it("gets advice in `leasehold describe` if the holder's container has restarted", () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
-      '  Cause: train-x2kq4 holds lock disk, and has ended: its container was restarted; 1 waits. This resolves itself within about 12s.',
+      '  Cause: train-x2kq4 holds lock disk, and has ended: its container was restarted; 1 waiter is queued. This resolves itself within about 12s.',
       '  To free all locks of that process:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
@@ -137,7 +137,7 @@ describe('a lock, semaphore or group', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
       '  Cause: the queue of lock disk has not moved for 50s: the lock is available to train-9pl2c, but that waiter does not take it, and the reason is unknown.',
       '  Look for failed API requests in the log of the waiter.',
-      '  If no request has failed, restart the waiter: end train-9pl2c.',
+      '  If no request has failed, restart the waiter: terminate process train-9pl2c.',
     ]);
   });
 

@@ -106,7 +106,7 @@ describe('a lock with Pods', () => {
 
       What to do
         Cause: the queue of lock db has not moved for 60m: Pod holder holds it, and 2
-        wait.
+        waiters are queued.
         If Pod holder should have finished by now, delete that Pod:
         kubectl delete pod holder -n ns"
     `);
@@ -345,7 +345,7 @@ describe('doctor', () => {
     const leases = record(undefined, [next], { 'holder/p-1': entry('p-0') });
     const [finding] = checkStuck(snapshotOf([...leases, session('p-0')], [next]));
     expect(finding?.message).toBe(
-      'the queue of lock db has not moved for 60m: p holds it, and 1 waits',
+      'the queue of lock db has not moved for 60m: p holds it, and 1 waiter is queued',
     );
   });
 });

@@ -81,7 +81,7 @@ describe('the view of a schedule', () => {
       'State       idle',
       'When        0 3 * * * Europe/Berlin',
       'Limits      a run may take at most 10m; runs start at least 30s apart',
-      'Missed      skipped',
+      'Missed runs skipped',
       'Next        in 16h, at 2026-11-22 02:00:00Z',
       '',
       'Last run    none yet',

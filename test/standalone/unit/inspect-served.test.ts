@@ -52,7 +52,7 @@ describe('the view of a lock on a lock server', () => {
     expect(text).toMatch(/^ {2}Process +ship-1$/m);
     expect(text).toMatch(/^ {2}Session +live: \? of its ttl left$/m);
     expect(text).toMatch(/^ {2}Attempt +0a\.7, /m);
-    expect(text).toMatch(/^ {2}Asked +to release it: a deployment waits$/m);
+    expect(text).toMatch(/^ {2}Release +requested: a deployment waits$/m);
     expect(text).toMatch(/^Queue +250 waiting/m);
     expect(text).toMatch(/^ {2}and 150 more$/m);
     expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders --ask -n shop$/m);

@@ -123,10 +123,11 @@ describe('the output of leasehold describe', () => {
     expect(widthOf(command)).toBeGreaterThan(80);
     expect(after(/^What to do/, lines(lock, 60))).toEqual([
       '  Cause: billing-7c9d8f6b5-x2kq4 holds lock invoices, and',
-      '  has probably ended: it renewed 27s ago; nobody waits.',
-      '  No action is needed, because the next waiter frees the',
-      '  lock.',
-      '  If the process has exited, revoke its session:',
+      '  has probably ended: it last renewed 27s ago; nobody is',
+      '  waiting.',
+      '  No action is needed, because the lock is freed',
+      '  automatically when a process next waits for it.',
+      '  Optionally, if the process has exited, revoke its session:',
       command,
     ]);
     const [first, ...rest] = after(/^What to do/, lines(lock));

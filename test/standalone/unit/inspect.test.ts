@@ -263,7 +263,7 @@ describe('the view of an election', () => {
     ['heartbeat', lease('h', {}, heartbeat)],
     ['empty', lease('e')],
     [
-      'of leasehold, with role state',
+      'leasehold Lease with role "state"',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
   ])('does not show a Lease of the category "%s" as an election', (description, other) => {
@@ -313,7 +313,7 @@ describe('a counter, latch or barrier', () => {
     expect(all[0]?.slice(0, 5)).toEqual([
       'Counter     orders',
       'Namespace   ns',
-      'Says        42',
+      'Value       42',
       'Changed     5s ago, at 2026-11-21 09:30:08Z',
       'Writes      17 so far',
     ]);

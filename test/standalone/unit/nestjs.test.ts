@@ -157,7 +157,7 @@ describe('@Locked', () => {
     const app = await start('a', Invoices);
     const nothing = undefined as unknown as string;
     await expect(app.get(Invoices).pay(nothing)).rejects.toThrow(
-      /lock of Invoices\.pay needs a string or number for :id, and it is of type undefined/,
+      /@Locked on Invoices\.pay cannot build the lock name: the argument for :id is undefined; pass a non-empty string or a number/,
     );
     expect(() => currentHold()).toThrow(/only inside of a method/);
   });
@@ -183,9 +183,9 @@ describe('a lock name template', () => {
   it('substitutes arguments and their properties, and rejects empty or non-scalar values', () => {
     const nameOf = compileNameTemplate('a::order.id/:by-:order.id', 'pay(order, by) {}', 'A.pay');
     expect(nameOf([{ id: '$&:by' }, 7n])).toBe('a:$&:by/7-$&:by');
-    expect(() => nameOf([{ id: '' }, 7])).toThrow(/:order\.id, and it is empty/);
-    expect(() => nameOf([null, 7])).toThrow(/:order\.id, and it is of type undefined/);
-    expect(() => nameOf([{ id: {} }, 7])).toThrow(/:order\.id, and it is of type object/);
+    expect(() => nameOf([{ id: '' }, 7])).toThrow(/:order\.id is empty/);
+    expect(() => nameOf([null, 7])).toThrow(/:order\.id is undefined/);
+    expect(() => nameOf([{ id: {} }, 7])).toThrow(/:order\.id is of type object/);
     expect(() => compileNameTemplate(':id', '(...args) => 0', 'A.pay')).toThrow(/no parameter id/);
   });
 });

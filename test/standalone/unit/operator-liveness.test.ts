@@ -82,7 +82,9 @@ describe('the liveness probe fails after five minutes', () => {
     intercept(leader.requests, never);
     await world.gated('job');
     expect(await probeFor(4)).toEqual([]);
-    expect(await probeFor(2)).toEqual(['an API request is still pending after its timeout']);
+    expect(await probeFor(2)).toEqual([
+      'the operator hangs and needs a restart: an API request neither completed nor timed out',
+    ]);
   });
 
   it('if a watch neither receives data nor fails', async () => {

@@ -317,8 +317,8 @@ spec:
         timestamp(object.metadata.creationTimestamp) >= duration('5s'))
       reason: Forbidden
       message: >-
-        leasehold-guard/settle: to remove another holder, the Lease must be at least 5 s old, and the write must update
-        spec.renewTime
+        leasehold-guard/settle: this write removes another holder from the lock: retry with a new spec.renewTime, once
+        the Lease is at least 5 s old
     - expression: >-
         !variables.update || variables.granted.all(key, variables.before['queue.leasehold.dev/' +
         key.substring(21)].split(' ') .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') &&

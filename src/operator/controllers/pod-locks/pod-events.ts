@@ -150,7 +150,9 @@ export class PodEvents {
       return warning('LockForbidden', message);
     }
     if (pod.otherGates.length > 0) {
-      return waiting(`${name}, and first for the scheduling gate ${pod.otherGates.join(', ')}`);
+      return waiting(
+        `${name}; the Pod joins the queue after its other scheduling gates are removed: ${pod.otherGates.join(', ')}`,
+      );
     }
     // The lock has no Lease, so it is free. Write no Event, because the Pod is about to get the lock.
     if (!lock.record) return undefined;
@@ -173,7 +175,9 @@ function warning(reason: string, message: string): Notice {
 function holdersText({ record, namespace }: PodLockState): string {
   const holders = record?.holders ?? [];
   if (holders.length === 0) {
-    return record?.resized?.limit === 0 ? 'which was resized to 0 permits' : 'which has no holder';
+    return record?.resized?.limit === 0
+      ? 'which was resized to 0 permits'
+      : 'which is free, but the operator has not granted it to the next waiter yet';
   }
   const nameOf = (entry: Entry): string => {
     const pod = podOfEntry(entry);
