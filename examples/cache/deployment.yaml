@@ -27,7 +27,7 @@ spec:
             periodSeconds: 1
           # Until the Service has heard that it ends, and sends nobody any more.
           lifecycle:
-            preStop: { sleep: { seconds: 5 } }
+            preStop: { exec: { command: [node, -e, 'setTimeout(() => {}, 5000)'] } }
           resources:
             requests: { cpu: 100m, memory: 128Mi }
           securityContext:
