@@ -102,7 +102,9 @@ describe('the locks of a lock server', () => {
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
       expect(code).toBe(words[0] === 'ls' ? 0 : 66);
-      const lines = errors.split('\n').flatMap((line) => /perhaps .*/.exec(line) ?? []);
+      const lines = errors
+        .split('\n')
+        .flatMap((line) => /(?:perhaps|if) the lock is .*/.exec(line) ?? []);
       const flags = / --kubeconfig \S+ --context \S+$/;
       for (const line of lines) expect(line).toMatch(flags);
       return lines.map((line) => line.replace(flags, ''));
