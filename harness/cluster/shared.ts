@@ -13,6 +13,9 @@ export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
  */
 export const isEmbedded = process.env.LEASEHOLD_TEST_SERVER === 'embedded';
 
+/** Whether the shared server has ValidatingAdmissionPolicies. `npm run versions` also tests a server without them. */
+export const hasAdmissionPolicies = !isEmbedded && process.env.LEASEHOLD_TEST_POLICIES !== 'false';
+
 /**
  * The first resourceVersion of the shared cluster. On etcd the value has 19 digits, to test large versions. Small
  * versions are tested elsewhere: on the embedded API server, on other storage such as kine, and on dedicated clusters.

@@ -64,6 +64,7 @@ export async function runSuite(
       env: {
         ...environment,
         KUBEBUILDER_ASSETS: assets,
+        LEASEHOLD_TEST_POLICIES: String(isSupported('guard', pair)),
         // For example, `etcd-3.5` for the pair `1.36/etcd-3.5`.
         LEASEHOLD_TEST_STORAGE: pair.name.split('/')[1],
       },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { freePort } from '../../../harness/process/ports.ts';
-import { isEmbedded } from '../../../harness/cluster/shared.ts';
+import { hasAdmissionPolicies, isEmbedded } from '../../../harness/cluster/shared.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 import { onlyIf } from '../../support/conditions.ts';
@@ -150,7 +150,7 @@ test('doctor finds an operator in another namespace', async () => {
   expect(operator).toMatchObject({ level: 'good', data: { installed: true, running: true } });
 });
 
-onlyIf(!isEmbedded).test(
+onlyIf(hasAdmissionPolicies).test(
   'doctor reports whether the guard is enforced in the namespace',
   async () => {
     await using guarded = await Guarded.open();
