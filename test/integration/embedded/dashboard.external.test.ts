@@ -391,9 +391,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Close' }).click();
     await page.getByText('alive and renewing').waitFor({ state: 'detached' });
     await remove.click();
-    await dialog
-      .getByText(/^Pod billing is gone\.|because its heartbeat Lease is gone/)
-      .waitFor();
+    await dialog.getByText(/^Pod billing is gone\.|because its heartbeat Lease is gone/).waitFor();
     expect(await dialog.getByText('Two processes might use the lock at once.').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();
