@@ -85,7 +85,8 @@ test('Ctrl-Z suspends both exec and the command, and SIGCONT resumes both', asyn
   program.child.kill('SIGTSTP');
   await eventually(
     'the stop of exec and command',
-    () => isStopped(program.pid) && isStopped(command),
+    // In state D, exec may not have stopped itself yet, and would miss the SIGCONT.
+    () => stateOf(program.pid).startsWith('T') && isStopped(command),
   );
   const ticks = program.output.split('\n').length;
   program.child.kill('SIGCONT');
