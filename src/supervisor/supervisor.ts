@@ -99,7 +99,7 @@ export class Supervisor {
       String(done.reduce((total, one) => total + count(one), 0));
     if (done.some(({ sessions, terms }) => sessions + terms > 0)) {
       this.#log(
-        `the command died without closing its client, so leasehold revoked ${sum((one) => one.sessions)} session(s), cleaned up ${sum((one) => one.locks)} lock(s) that it held or waited for, ${sum((one) => one.passedOn)} of them now held by others, and gave up ${sum((one) => one.terms)} leadership(s), in ${took} ms`,
+        `the command died without closing its client, so the supervisor revoked ${sum((one) => one.sessions)} session(s), cleaned up ${sum((one) => one.locks)} lock(s) that it held or waited for, ${sum((one) => one.passedOn)} of them now held by others, and gave up ${sum((one) => one.terms)} leadership(s), in ${took} ms`,
       );
     }
     const failed = results.find((one) => one.status === 'rejected');
