@@ -95,7 +95,7 @@ export function factsOf(lease: Lease): Facts {
   if (isServer(lease, identified.name)) return { kind: 'server', ...identified };
   const role = lease.metadata.labels?.[ROLE_LABEL];
   const description =
-    role === undefined ? describeNonElection(lease) : `leasehold Lease with role "${role}"`;
+    role === undefined ? describeNonElection(lease) : `of leasehold, with role ${role}`;
   if (description === undefined) return electionFacts(lease, identified);
   return otherFacts(lease, identified, description);
 }

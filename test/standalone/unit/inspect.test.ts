@@ -263,7 +263,7 @@ describe('the view of an election', () => {
     ['heartbeat', lease('h', {}, heartbeat)],
     ['empty', lease('e')],
     [
-      'leasehold Lease with role "state"',
+      'of leasehold, with role state',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
   ])('does not show a Lease of the category "%s" as an election', (description, other) => {
