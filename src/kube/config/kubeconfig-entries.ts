@@ -1,6 +1,6 @@
 import type { Cluster, User } from '@kubernetes/client-node';
 // Import only the parsers that `KubeConfig.loadFromString()` uses. The package's entry point would also load all
-// generated API clients.
+// generated API clients. This file is not public API, so package.json pins the exact version.
 import { newClusters, newUsers } from '@kubernetes/client-node/dist/config_types.js';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { flag, isFields, text, type Fields } from './kubeconfig-fields.ts';
