@@ -30,6 +30,10 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  '8df0b695f229': {
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;
