@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { COMMITS, RELEASES } from './test/release/compatibility/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
+import { REPORTERS } from './test/support/ledger.ts';
 
 /** These files change or depend on process-wide state, so each file runs in its own process. */
 const ISOLATED = [
@@ -79,6 +80,7 @@ process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cach
 
 export default defineConfig({
   test: {
+    reporters: REPORTERS,
     projects: [
       // The projects of `npm test`.
       {

@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { REPORTERS } from '../support/ledger.ts';
 
 /** The tests that need languages other than Node. `npm run test:clients` runs them. */
 export default defineConfig({
   root: join(import.meta.dirname, '../..'),
   test: {
     include: ['test/clients/*.test.ts'],
+    reporters: REPORTERS,
     globalSetup: ['test/clients/setup.ts'],
     setupFiles: ['test/support/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import { describe, test, type TestContext } from 'vitest';
+import { LEDGER } from './ledger.ts';
 
 /** Registers tests and suites, depending on a condition. */
 interface Registrar {
@@ -18,12 +19,15 @@ export interface Requirement {
 
 /**
  * Registers a test only if `applies` is true, for example on a certain server or platform. An unregistered test does
- * not appear in reports, not even as skipped.
+ * not appear in reports. The full tier of CI registers it as skipped, and fails unless it passes in another project.
  *
  * Vitest rejects a file without tests. If no test of a file applies, exclude the file in `vitest.config.ts`.
  */
 export function onlyIf(applies: boolean): Registrar {
-  return applies ? { test, describe } : { test: () => undefined, describe: () => undefined };
+  if (applies) return { test, describe };
+  if (LEDGER === undefined) return { test: () => undefined, describe: () => undefined };
+  // eslint-disable-next-line no-restricted-syntax -- The ledger must learn that the test exists.
+  return { test: test.skip, describe: describe.skip };
 }
 
 /**

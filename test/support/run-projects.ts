@@ -3,6 +3,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DIST, buildIfChanged } from './built.ts';
+import { REPORTERS } from './ledger.ts';
 
 /** The fields of Vitest's JSON report that the summary needs. */
 interface Report {
@@ -25,7 +26,7 @@ export async function runProjects(projects: readonly string[]): Promise<number> 
     [
       'run',
       ...projects.flatMap((project) => ['--project', project]),
-      '--reporter=default',
+      ...REPORTERS.map((reporter) => `--reporter=${reporter}`),
       '--reporter=json',
       `--outputFile.json=${reportFile}`,
       ...process.argv.slice(2),

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { open, readFile, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
+import { REPORTERS } from '../../support/ledger.ts';
 import type { Pair } from './pairs.ts';
 import { versionOf } from './programs.ts';
 import { type Result, testedCommit } from './results.ts';
@@ -56,7 +57,8 @@ export async function runSuite(
   const vitest = spawn(
     'vitest',
     [
-      ...['run', '--project', 'cluster*', '--reporter=default', '--reporter=json'],
+      ...['run', '--project', 'cluster*'],
+      ...[...REPORTERS, 'json'].map((reporter) => `--reporter=${reporter}`),
       ...[`--outputFile.json=${report}`, ...FOLDERS[suite]],
     ],
     {
