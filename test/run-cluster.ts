@@ -1,4 +1,7 @@
-/** `npm run test:cluster`: the tests that need a real API server, a released version or another program. */
+/**
+ * `npm run test:cluster`: the tests that need a real API server, a released version or another program. With
+ * `--build-only`, it only builds what they need. Other arguments are passed to vitest.
+ */
 import { findHelm } from '../harness/helm/helm.ts';
 import { findPrometheus } from './cluster/chart/prometheus.ts';
 import { cacheRoot, findBinaries, findElector, findKubectl } from '../harness/cluster/binaries.ts';
@@ -18,18 +21,27 @@ program if it is missing. CONTRIBUTING.md lists the packages.
 
 `);
 
-process.exitCode = (await buildPrograms())
-  ? await runProjects(['external', 'compatibility-*', 'cluster*', 'chaos'])
-  : 1;
+if (!(await buildPrograms())) process.exitCode = 1;
+else if (!process.argv.includes('--build-only')) {
+  process.exitCode = await runProjects(['external', 'compatibility-*', 'cluster*', 'chaos']);
+}
 
 /**
- * Builds the programs that the tests need, and reports missing prerequisites. The builds run sequentially before the
- * first test, because each build uses all CPU cores.
+ * Builds the programs that the tests need, and reports missing prerequisites. The groups run in parallel, so that one
+ * compiles while another downloads. The programs of a group share Go packages, which would otherwise be compiled twice.
  */
 async function buildPrograms(): Promise<boolean> {
-  const builds = [findBinaries, findElector, findKubectl, findHelm, findPrometheus, findReleased];
+  const groups = [
+    [findBinaries, findElector, findKubectl],
+    [findHelm, findPrometheus],
+    [findReleased],
+  ];
   try {
-    for (const build of builds) await build();
+    await Promise.all(
+      groups.map(async (builds) => {
+        for (const build of builds) await build();
+      }),
+    );
     return true;
   } catch (error) {
     if (error instanceof ClusterUnavailableError || error instanceof ReleasedUnavailableError) {

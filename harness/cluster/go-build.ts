@@ -39,9 +39,11 @@ export async function buildOnce(build: GoBuild): Promise<string> {
 
 async function runGo(build: GoBuild, output: string): Promise<void> {
   const linkerFlags = `-s -w ${build.linkerFlags ?? ''}`.trim();
+  // The linker drops the debug information, so the compiler need not spend time on it.
+  const flags = ['-trimpath', '-buildvcs=false', '-gcflags=all=-dwarf=false'];
   const go = spawn(
     'go',
-    ['build', '-trimpath', '-buildvcs=false', '-ldflags', linkerFlags, '-o', output, build.package],
+    ['build', ...flags, '-ldflags', linkerFlags, '-o', output, build.package],
     {
       cwd: build.module,
       env: { ...process.env, CGO_ENABLED: build.usesCgo === true ? '1' : '0' },

@@ -6,7 +6,7 @@
  * - With LEASEHOLD_E2E_KUBECONFIG, it uses that cluster. Its nodes must have LEASEHOLD_E2E_IMAGE or be able to pull it.
  *
  * `--node-failures` runs only the scenarios in which a node fails, and `--release` only the test of `npm run release`.
- * Other arguments are passed to vitest.
+ * `--all` runs these and all other scenarios. Other arguments are passed to vitest.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,6 +23,7 @@ import { findHostPrograms } from '../../harness/node/packages.ts';
 import { type E2eEnvironment, surroundingsVariable } from '../../harness/pods/surroundings.ts';
 
 const KIND_FLAG = '--kind';
+const ALL_FLAG = '--all';
 /** Flags that select a folder of this suite, including its long tests. */
 const FOLDER_FLAGS = ['--node-failures', '--release'];
 const args = process.argv.slice(2);
@@ -99,10 +100,11 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
 
 /** Runs the suite; resolves with its exit code. */
 async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
-  const vitestArgs = args.filter((arg) => arg !== KIND_FLAG && !FOLDER_FLAGS.includes(arg));
+  const vitestArgs = args.filter((arg) => ![KIND_FLAG, ALL_FLAG, ...FOLDER_FLAGS].includes(arg));
   const folders = FOLDER_FLAGS.filter((flag) => args.includes(flag));
   vitestArgs.unshift(...folders.map((flag) => `e2e/${flag.slice('--'.length)}/`));
-  if (folders.length === 0) vitestArgs.push('--exclude', '**/*.long.test.ts');
+  if (folders.length === 0 && !args.includes(ALL_FLAG))
+    vitestArgs.push('--exclude', '**/*.long.test.ts');
   // These tests freeze a kubelet or start their own nodes, which is only possible locally.
   if (!hasLocalNode)
     vitestArgs.push('--exclude', '**/alive.test.ts', '--exclude', '**/{node-failures,release}/*');

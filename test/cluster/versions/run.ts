@@ -8,7 +8,7 @@ import { isCurrent, readResults, writeResults } from './results.ts';
 import { isSupported, runSuite, type Suite, SUITES } from './suites.ts';
 
 const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <n>] [--again] [--build-only]
-       [--binary <f>]...
+       [--binary <f>]... [--no-record]
 
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
 and updates docs/design/reliability.md. Suites that have passed on a pair are left out until something has changed.
@@ -17,6 +17,7 @@ and updates docs/design/reliability.md. Suites that have passed on a pair are le
   --jobs <n>    number of pairs tested in parallel (default: 2)
   --binary <f>  use this kube-apiserver for its minor version, instead of building one
   --again       also run the suites that have already passed
+  --no-record   print the results, and change no file of the repository
   --build-only  only make sure that the programs exist, and print where
 `;
 
@@ -28,6 +29,7 @@ async function main(): Promise<void> {
       jobs: { type: 'string', default: '2' },
       binary: { type: 'string', multiple: true, default: [] },
       again: { type: 'boolean', default: false },
+      'no-record': { type: 'boolean', default: false },
       'build-only': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -70,6 +72,7 @@ async function main(): Promise<void> {
     );
     for (const name of failed) process.stdout.write(`  ${name}\n`);
     if (failed.length > 0) process.exitCode = 1;
+    if (values['no-record']) return;
     // Read the results file again, because a parallel run may have added results.
     const others = await readResults();
     const results = { ...others, [pair.name]: { ...others[pair.name], [suite]: result } };

@@ -1,0 +1,64 @@
+# shellcheck shell=bash
+# Runs the steps of .ci/run. A failed step does not end the run, so that one run shows every failure.
+# The caller sets `logs` to an empty directory.
+logs=${logs:?}
+declare -A running=()
+failed=()
+
+# Each background step has a process group of its own, which includes the programs that npm starts.
+trap 'for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done' EXIT
+
+# record NAME START: adds the time since START to the summary.
+record() {
+  local seconds=$((SECONDS - $2))
+  printf '%-18s %3d:%02d\n' "$1" $((seconds / 60)) $((seconds % 60)) >>"$logs/times"
+}
+
+# timed NAME COMMAND...
+timed() {
+  local began=$SECONDS status=0
+  "${@:2}" </dev/null 2>&1 || status=$?
+  record "$1" "$began"
+  return "$status"
+}
+
+# step NAME COMMAND...: runs a step in the foreground.
+step() {
+  echo "==> $1: ${*:2}"
+  timed "$@" | tee "$logs/$1.log" || failed+=("$1")
+}
+
+# start NAME COMMAND...: starts a step in the background.
+start() {
+  set -m
+  timed "$@" >"$logs/$1.log" &
+  running[$1]=$!
+  set +m
+}
+
+# finish NAME...: waits for background steps, and prints their output.
+finish() {
+  local name
+  for name in "$@"; do
+    wait "${running[$name]}" || failed+=("$name")
+    unset "running[$name]"
+    echo "==> $name"
+    cat "$logs/$name.log"
+  done
+}
+
+# Repeats the failures last, because log viewers often keep only the end. Fails if a step has failed.
+summarize() {
+  local name
+  for name in "${failed[@]}"; do
+    echo "==> FAILED: $name"
+    tail -n 100 "$logs/$name.log"
+  done
+  echo '==> minutes; background steps overlap with others'
+  cat "$logs/times"
+  if [ "${#failed[@]}" -gt 0 ]; then
+    echo "FAILED: ${failed[*]}. The logs are in $logs"
+    return 1
+  fi
+  rm -r "$logs"
+}
