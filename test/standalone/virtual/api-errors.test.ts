@@ -219,7 +219,8 @@ describe('a 403 response', () => {
     const { world, a } = await rejectingWith({ ...FORBIDDEN, message });
     const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
-    expect((error as Error).message).not.toContain('any more');
+    expect((error as Error).message).toMatch(/: (rejected by|an admission policy of)/);
+    expect((error as Error).message).not.toContain('not permitted');
   });
 });
 

@@ -317,7 +317,7 @@ describe('a rolling update', () => {
       await reported('rollout-deadlock', 'next');
       const notices = noticesAbout(operator, 'next').join();
       expect(notices).toMatch(new RegExp(`kubectl patch ${kind.toLowerCase()} web .*${text}`));
-      expect(notices).not.toContain('until: ready');
+      expect(notices).not.toContain('leasehold.dev/until');
       await world.terminate('holder');
       await world.expectSolved('next');
     },
