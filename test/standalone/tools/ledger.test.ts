@@ -1,0 +1,42 @@
+import { execFile } from 'node:child_process';
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+import { useDirectory } from '../../support/directory.ts';
+import { neverRun, type LedgerEntry } from '../../support/ledger.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+const directory = useDirectory();
+
+test('the ledger names the tests under onlyIf(false) in every project, and the files of no project', async () => {
+  await mkdir(directory('test'));
+  await symlink(join(ROOT, 'node_modules'), directory('node_modules'));
+  await writeFile(
+    directory('test/a.test.ts'),
+    `import { describe, test } from 'vitest';
+    import { onlyIf } from ${JSON.stringify(join(ROOT, 'test/support/conditions.ts'))};
+    describe.each(['real', 'embedded'])('%s', (server) => {
+      onlyIf(server === 'real').test('somewhere', () => {});
+      onlyIf(false).test('nowhere', () => {});
+      onlyIf(false).describe('suite', () => test('nested', () => {}));
+    });`,
+  );
+  await promisify(execFile)(
+    process.execPath,
+    [
+      join(ROOT, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      `--reporter=${join(ROOT, 'test/support/ledger-reporter.ts')}`,
+    ],
+    { cwd: directory(), env: { ...process.env, LEASEHOLD_TEST_LEDGER: directory('ledger') } },
+  );
+
+  const lines = (await readFile(directory('ledger'), 'utf8')).trim().split('\n');
+  const entries = lines.map((line) => JSON.parse(line) as LedgerEntry);
+  expect(neverRun(['test/a.test.ts', 'test/b.test.ts'], entries)).toEqual([
+    'test/b.test.ts',
+    'test/a.test.ts > nowhere',
+    'test/a.test.ts > nested',
+  ]);
+});
