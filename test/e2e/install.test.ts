@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
-import { PACKAGES, findReleased } from '../release/compatibility/builds.ts';
+import { directoryOf, findReleased } from '../release/compatibility/builds.ts';
+import { COMMITS, type Release } from '../release/compatibility/releases.ts';
 import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';
@@ -129,26 +130,29 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
   await expectStillHeld(holding);
 });
 
-test('an upgrade from the last published chart version keeps every lock', async () => {
-  const before = join(PACKAGES.released, 'charts/leasehold');
-  await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
-  await helm(
-    world(),
-    ...['install', release, before, ...ownValues(world()), '--wait', '--timeout', '150s'],
-    ...['--set', `rbac.applications[0].namespace=${world().namespace}`],
-    ...['--set', `rbac.applications[0].serviceAccounts={${account}}`],
-  );
-  await runByTheChart('by-the-chart', { LOCK: 'a' });
-  await world().runPod('by-itself', 'hold', { LOCK: 'b' });
-  const kept = await world().logs.untilLogged('holds', 2);
-  await helm(
-    world(),
-    ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],
-    ...['--set', 'operator.podLabels.upgraded=yes'],
-  );
-  await eventually('a leader of the new Pods', async () => {
-    const leader = (await world().lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
-    return (await world().podsOf('upgraded=yes')).find((name) => leader.startsWith(name));
-  });
-  for (const line of kept) await expectStillHeld(line);
-});
+test.for([COMMITS[0], COMMITS.at(-1)])(
+  'an upgrade from the chart of commit %s keeps every lock',
+  async (commit) => {
+    const before = join(directoryOf(commit as Release), 'charts/leasehold');
+    await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
+    await helm(
+      world(),
+      ...['install', release, before, ...ownValues(world()), '--wait', '--timeout', '150s'],
+      ...['--set', `rbac.applications[0].namespace=${world().namespace}`],
+      ...['--set', `rbac.applications[0].serviceAccounts={${account}}`],
+    );
+    await runByTheChart('by-the-chart', { LOCK: 'a' });
+    await world().runPod('by-itself', 'hold', { LOCK: 'b' });
+    const kept = await world().logs.untilLogged('holds', 2);
+    await helm(
+      world(),
+      ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],
+      ...['--set', 'operator.podLabels.upgraded=yes'],
+    );
+    await eventually('a leader of the new Pods', async () => {
+      const leader = (await world().lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
+      return (await world().podsOf('upgraded=yes')).find((name) => leader.startsWith(name));
+    });
+    for (const line of kept) await expectStillHeld(line);
+  },
+);

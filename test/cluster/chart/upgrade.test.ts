@@ -78,22 +78,25 @@ test('--reuse-values from a release without Pod locks leaves them off, and one v
   await site.helm('uninstall', 'reused', '-n', home);
 });
 
-test('an upgrade from the first release with Pod locks, and its rollback, keep them on', async () => {
-  const home = await site.cluster.createNamespace();
-  const released = await chartOf('0a7593e4');
-  for (const [command, ...words] of [
-    ['install', released, '--set', 'operator.podLocks=true'],
-    ['upgrade', chart, '--reuse-values'],
-    ['rollback'],
-  ] as const) {
-    await site.helm(command, 'locking', ...words, '-n', home);
-    const kinds = 'deployments,validatingadmissionpolicybindings';
-    const selector = 'app.kubernetes.io/instance=locking';
-    const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
-    for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
-  }
-  await site.helm('uninstall', 'locking', '-n', home);
-});
+test.each(['0a7593e4', '8df0b695'])(
+  'an upgrade from commit %s, and its rollback, keep Pod locks on',
+  async (commit) => {
+    const home = await site.cluster.createNamespace();
+    const released = await chartOf(commit);
+    for (const [command, ...words] of [
+      ['install', released, '--set', 'operator.podLocks=true'],
+      ['upgrade', chart, '--reuse-values'],
+      ['rollback'],
+    ] as const) {
+      await site.helm(command, 'locking', ...words, '-n', home);
+      const kinds = 'deployments,validatingadmissionpolicybindings';
+      const selector = 'app.kubernetes.io/instance=locking';
+      const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
+      for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
+    }
+    await site.helm('uninstall', 'locking', '-n', home);
+  },
+);
 
 /**
  * Parses the output of `kubectl get --watch`. Returns the events for objects of the Helm release, such as `ADDED NAME`.

@@ -3,6 +3,7 @@
  * commands to the application with `Application.call()`.
  */
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import type * as Library from '../../../src/index.ts';
 import type { Held, HeldAll, Leadership } from '../../../src/index.ts';
 import { serve } from '../../../harness/process/worker.ts';
@@ -24,6 +25,8 @@ export interface ApplicationSettings {
   readonly hasLongTerms?: boolean;
   /** How long an idle session lives before it is deleted. The first two released versions do not have this option. */
   readonly restAfter?: string;
+  /** The Pod in whose container `main` the application claims to run. */
+  readonly pod?: { readonly name: string; readonly uid: string };
   /** The schedule of the daily jobs. */
   readonly cron: string;
   /** The file in which the process records its operations. */
@@ -60,6 +63,21 @@ function until(isMet: () => boolean): Promise<void> {
 
 function changed(): void {
   for (const check of listeners) check();
+}
+
+if (settings.pod) {
+  const { clusters } = JSON.parse(readFileSync(kubeconfig, 'utf8')) as {
+    clusters: [{ cluster: { server: string } }];
+  };
+  const { hostname, port } = new URL(clusters[0].cluster.server);
+  Object.assign(process.env, {
+    KUBERNETES_SERVICE_HOST: hostname,
+    KUBERNETES_SERVICE_PORT: port,
+    POD_NAME: settings.pod.name,
+    POD_UID: settings.pod.uid,
+    POD_NAMESPACE: 'default',
+    LEASEHOLD_CONTAINER: 'main',
+  });
 }
 
 const client = await connect({

@@ -16,6 +16,11 @@ const ROOT = join(import.meta.dirname, '../../..');
  */
 export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
 
+/** Whether the release under test is this one or a later one. */
+export function isSince(commit: Release): boolean {
+  return COMMITS.indexOf(RELEASE) >= COMMITS.indexOf(commit);
+}
+
 /**
  * The directories of the released and the current version of the package. Each has the layout of an installed npm
  * package.

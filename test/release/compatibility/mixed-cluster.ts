@@ -93,7 +93,7 @@ export class MixedCluster implements AsyncDisposable {
     version: Version,
     identity: string,
     ttlSeconds = LONG_TTL_SECONDS,
-    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
+    how: Pick<ApplicationSettings, 'lockServers' | 'restAfter' | 'pod'> = {},
   ): Promise<Application> {
     // Add a number to make the name unique, because an earlier process may have had the same identity.
     const process = `${identity}.${String(this.#histories.length)}`;

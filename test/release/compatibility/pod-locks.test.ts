@@ -2,19 +2,19 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import type { KubeRequest, Transport } from '../../../src/kube/transport/transport.ts';
+import { leaderPodOf } from '../../../src/protocol/leader-pod.ts';
 import { microTime, type Lease } from '../../../src/protocol/lease.ts';
 import { isPodSession, podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { isSessionRevoked } from '../../../src/protocol/session-lease.ts';
 import { onlyIf } from '../../support/conditions.ts';
-import { RELEASE } from './builds.ts';
-import { COMMITS } from './releases.ts';
+import { BOTH_WAYS, isSince } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
-const HAS_POD_LOCKS = COMMITS.indexOf(RELEASE) >= COMMITS.indexOf('0a7593e4966a');
+const HAS_POD_LOCKS = isSince('0a7593e4966a');
 
 let cluster: MixedCluster;
 let transport: Transport;
@@ -45,9 +45,9 @@ function startOperator(...words: Parameters<MixedCluster['start']>) {
 }
 
 /** Creates a gated Pod, and returns its uid. */
-async function createPod(name: string, lock: string, spec = {}): Promise<string> {
+async function createPod(name: string, lock: string, spec = {}, annotations = {}): Promise<string> {
   const created = await send('POST', PODS, {
-    metadata: { name, labels: { 'leasehold.dev/lock': lock } },
+    metadata: { name, labels: { 'leasehold.dev/lock': lock }, annotations },
     spec: {
       schedulingGates: [{ name: 'leasehold.dev/lock' }],
       containers: [{ name: 'main', image: 'x' }],
@@ -61,6 +61,24 @@ async function createPod(name: string, lock: string, spec = {}): Promise<string>
 async function tokenOf(name: string): Promise<bigint> {
   const read = async () => lockingPod(await send('GET', `${PODS}/${name}`))?.fence;
   return BigInt(await eventually(`the ungating of ${name}`, read));
+}
+
+/** The time `offset` ms from now, in the kubelet's precision. */
+function second(offset: number): string {
+  return `${microTime(Date.now() + offset).slice(0, 19)}Z`;
+}
+
+/** The status of a container that was started an hour ago. */
+function running(name: string) {
+  const state = { running: { startedAt: second(-3_600_000) } };
+  return { name, image: 'x', imageID: '', ready: false, restartCount: 0, state };
+}
+
+/** The status of such a container after it was killed just now. */
+function exited(name: string) {
+  const times = { startedAt: second(-3_600_000), finishedAt: second(0) };
+  const terminated = { containerID: 'containerd://1', exitCode: 137, reason: 'Error', ...times };
+  return { ...running(name), state: { terminated } };
 }
 
 async function recordOf(lock: string) {
@@ -129,14 +147,10 @@ it('a released operator leaves the session of a Pod alone when its container res
       renewTime: now,
     },
   });
-  const second = (offset: number): string => `${microTime(Date.now() + offset).slice(0, 19)}Z`;
   // Timestamps have only seconds. A termination in the second of the session's creation proves nothing.
   await eventually('the next second', () => second(0) > (metadata.creationTimestamp ?? ''));
-  const times = { startedAt: second(-3_600_000), finishedAt: second(0) };
-  const terminated = { containerID: 'containerd://1', exitCode: 137, reason: 'Error', ...times };
-  const container = { name: 'main', image: 'x', imageID: '', ready: false, restartCount: 0 };
   await send('PATCH', `${PODS}/restarting/status`, {
-    status: { phase: 'Running', containerStatuses: [{ ...container, state: { terminated } }] },
+    status: { phase: 'Running', containerStatuses: [exited('main')] },
   });
   await eventually('the revocation of the process', async () => {
     const { items } = await send<{ items: Lease[] }>('GET', LEASES);
@@ -198,3 +212,88 @@ it('a Pod stays gated if a released client grants it a paused lock', async () =>
   expect(await run('resume', 'paused')).toMatchObject({ code: 0 });
   await tokenOf('granted');
 });
+
+for (const [writer, reader] of BOTH_WAYS) {
+  const since030 = onlyIf(isSince('8df0b695f229'));
+
+  since030.test(
+    `the ${reader} operator ends a hold by the until=exited: that the ${writer} one wrote`,
+    async () => {
+      const [lock, holder, next] = [`exited-${writer}`, `meshed-${writer}`, `next-${writer}`];
+      const first = startOperator(writer, '--pod-locks');
+      const containers = ['main', 'proxy'].map((name) => ({ name, image: 'x' }));
+      const until = { 'leasehold.dev/until': 'exited:main' };
+      await createPod(holder, lock, { containers, restartPolicy: 'Never' }, until);
+      const token = await tokenOf(holder);
+      await first.end();
+      const [entry] = (await recordOf(lock)).holders;
+      expect(entry?.text.split(' ')).toEqual(
+        expect.arrayContaining(['in=default', 'until=exited:main']),
+      );
+
+      startOperator(reader, '--pod-locks');
+      await createPod(next, lock);
+      await expect.poll(() => podsIn(lock)).toEqual([holder, next]);
+      const containerStatuses = [exited('main'), running('proxy')];
+      await send('PATCH', `${PODS}/${holder}/status`, {
+        status: { phase: 'Running', containerStatuses },
+      });
+      expect(await tokenOf(next)).toBeGreaterThan(token);
+    },
+  );
+
+  since030.test(
+    `the ${reader} operator restores a Pod's own permits, which the ${writer} one lowered`,
+    async () => {
+      const lock = `permits-${writer}`;
+      const pod = (role: string) => `${role}-${writer}`;
+      const create = (role: string, permits: string) =>
+        createPod(pod(role), lock, {}, { 'leasehold.dev/permits': permits });
+      const first = startOperator(writer, '--pod-locks');
+      await create('strict', '2');
+      await tokenOf(pod('strict'));
+      await create('lax', '3');
+      await tokenOf(pod('lax'));
+      await first.end();
+      const lax = (await recordOf(lock)).holders.find(
+        (one) => podOfEntry(one)?.name === pod('lax'),
+      );
+      expect(lax?.text.split(' ')).toEqual(expect.arrayContaining(['of=2', 'permits=3']));
+
+      startOperator(reader, '--pod-locks');
+      await send('PATCH', `${PODS}/${pod('strict')}/status`, { status: { phase: 'Succeeded' } });
+      for (const role of ['second', 'third']) {
+        await create(role, '3');
+        await tokenOf(pod(role));
+      }
+      expect((await recordOf(lock)).holders.map(({ of }) => of)).toEqual([3, 3, 3]);
+    },
+  );
+
+  since030.test(
+    `the ${reader} operator releases a term whose Pod the ${writer} library named`,
+    async () => {
+      const name = `leader-${writer}`;
+      const { metadata } = await send<Lease>('POST', PODS, {
+        metadata: { name },
+        spec: { containers: [{ name: 'main', image: 'x' }] },
+      });
+      const pod = { name, uid: metadata.uid ?? '' };
+      const leader = await cluster.join(writer, 'anonymous', undefined, { pod });
+      await leader.call('lead', name, '');
+      await leader.kill();
+      const read = () => send<Lease>('GET', `${LEASES}/${name}`);
+      expect(leaderPodOf(await read())).toEqual({ uid: pod.uid, container: 'main' });
+
+      // Timestamps have only seconds, and the termination must follow the last renewal.
+      const killedAt = second(0);
+      await eventually('the next second', () => second(0) > killedAt);
+      startOperator(reader);
+      const containerStatuses = [exited('main')];
+      await send('PATCH', `${PODS}/${name}/status`, {
+        status: { phase: 'Running', containerStatuses },
+      });
+      await expect.poll(async () => (await read()).spec?.holderIdentity ?? '').toBe('');
+    },
+  );
+}
