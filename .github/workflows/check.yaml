@@ -3,22 +3,16 @@ on:
   push:
     branches: [main]
   pull_request:
-  # New advisories appear without a commit.
+  # The full tier runs nightly. New advisories also appear without a commit.
   schedule:
-    - cron: '17 4 * * 1'
+    - cron: '17 4 * * *'
 permissions:
   contents: read
 jobs:
-  test:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with: { node-version: 24 }
-      - run: npm ci
-      - run: npm run check
-      - run: npm test
+  tier:
+    uses: ./.github/workflows/tier.yaml
+    with:
+      full: ${{ github.event_name == 'schedule' }}
 
   # The bundled packages are devDependencies, so "npm audit --omit=dev" would check none of them.
   audit:

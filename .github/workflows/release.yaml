@@ -5,7 +5,12 @@ on:
 permissions:
   contents: read
 jobs:
+  full:
+    uses: ./.github/workflows/tier.yaml
+    with: { full: true }
+
   release:
+    needs: full
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
@@ -24,8 +29,6 @@ jobs:
       - name: Compare the tag with package.json
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"
       - run: npm ci
-      - run: npm run check
-      - run: npm test
       - uses: docker/login-action@v3
         with:
           registry: ghcr.io
