@@ -3,6 +3,7 @@ import type { LeaseholdError } from '../util/errors.ts';
 import type { Observer } from '../util/events.ts';
 import type { Failure } from '../kube/outcome.ts';
 import { errorOf, isTemporary, retryAfterOf } from '../kube/status-error.ts';
+import { backoffDelay } from '../util/backoff.ts';
 
 /** Resolves with `true` when it is time to retry, and with `false` if a retry is useless. */
 export type ShouldRetry = (outcome: Failure) => Promise<boolean>;
@@ -12,8 +13,7 @@ export type ShouldRetry = (outcome: Failure) => Promise<boolean>;
  * considered invalid.
  */
 const UNAUTHORIZED_RETRY_MS = 5_000;
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 2_000;
+const BACKOFF = { initialMs: 100, maxMs: 2_000 };
 /**
  * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. The error "certificate not yet
  * valid" is not in this list, because the clock of a new machine may still be wrong.
@@ -31,19 +31,20 @@ export function connectRetryPolicy(
 ): ShouldRetry {
   const until = clock.now() + limit;
   let refusedUntil: number | undefined;
-  let retry = FIRST_RETRY_MS;
+  let retries = 0;
   return async (outcome) => {
     if (!isTemporary(outcome) || isPermanent(outcome)) return false;
     const isRefused = outcome.kind === 'refused' && outcome.status === 401;
     if (isRefused) refusedUntil ??= clock.now() + UNAUTHORIZED_RETRY_MS;
     const left = Math.min(until, (isRefused && refusedUntil) || until) - clock.now();
     if (left <= 0) return false;
-    if (retry === FIRST_RETRY_MS) {
+    if (retries === 0) {
       const error = `${connectError(outcome).message}; trying again`;
       observe({ type: 'api-trouble', lease: '', error });
     }
-    await pause(clock, Math.min(left, Math.max(retry, retryAfterOf(outcome))));
-    retry = Math.min(MAX_RETRY_MS, retry * 2);
+    const delay = Math.max(backoffDelay(BACKOFF, retries), retryAfterOf(outcome));
+    await pause(clock, Math.min(left, delay));
+    retries += 1;
     return true;
   };
 }

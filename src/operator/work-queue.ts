@@ -2,9 +2,10 @@ import { pause, type Clock } from '../util/clock.ts';
 import { Wakeup } from '../util/wakeup.ts';
 import { FairScheduler } from './fair-scheduler.ts';
 import type { ControllerName, WorkMonitor } from './work-monitor.ts';
+import { backoffDelay } from '../util/backoff.ts';
 
-/** The base delay of the exponential backoff. Eight retries take about a minute in total. */
-const FIRST_RETRY_MS = 125;
+/** Eight retries take about a minute in total. */
+const BACKOFF = { initialMs: 250, maxMs: 32_000 };
 const MAX_RETRIES = 8;
 const MAX_WORKERS = 16;
 /** A namespace whose requests hang, for example in a webhook, blocks no more than this many workers. */
@@ -135,7 +136,7 @@ export class WorkQueue<Value> {
     }
     this.#tries.set(key, tries);
     this.#monitor.emit({ type: 'retried', controller });
-    this.addAfter(value, FIRST_RETRY_MS * 2 ** Math.min(tries, MAX_RETRIES));
+    this.addAfter(value, backoffDelay(BACKOFF, tries - 1));
   }
 
   /** Adds the value after `delay` milliseconds, unless it is already scheduled for an earlier time. */

@@ -16,15 +16,15 @@ import { Observation } from '../util/observation.ts';
 import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
+import { backoffDelay } from '../util/backoff.ts';
 
 /**
  * Several processes may try to revoke the same expired session. Their requests are staggered by this interval, so that
  * they do not all write at once.
  */
 const STAGGER_MS = 150;
-/** Initial backoff after a failed revocation; doubled each time. */
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 5_000;
+/** The backoff after a failed revocation. */
+const BACKOFF = { initialMs: 100, maxMs: 5_000 };
 
 /**
  * The session of another process, as this process sees it.
@@ -56,7 +56,7 @@ export class WatchedSession {
   #checking = false;
   /** The pending `proveDead()` calls, by their abort signal. */
   readonly #proofs = new Map<AbortSignal | undefined, Promise<void>>();
-  #retry = 0;
+  #failedChecks = 0;
   #turn = 0;
   #lock = '';
 
@@ -248,7 +248,8 @@ export class WatchedSession {
     if (since === undefined || this.#isDead() || !this.isFollowed || this.#isOfPod) return;
     const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
     const delay = since + this.#ttl + spread - this.#deps.clock.now();
-    const wait = Math.max(1, this.#retry, delay);
+    const backoff = this.#failedChecks > 0 ? backoffDelay(BACKOFF, this.#failedChecks - 1) : 1;
+    const wait = Math.max(backoff, delay);
     this.#cancelCheck = this.#deps.clock.schedule(wait, () => void this.#check());
   }
 
@@ -264,13 +265,13 @@ export class WatchedSession {
       const since = this.#observation.since;
       if (this.#isDead() || since === undefined || !this.isFollowed) return;
       if (this.#deps.clock.now() - since < this.#ttl) {
-        this.#retry = 0;
+        this.#failedChecks = 0;
         return;
       }
       // Declare a missing session dead only if the GET above succeeded, because the cached state may be stale. An
       // existing session needs no such check: its revocation is a compare-and-swap, which fails on stale state.
       if (read || this.#observation.seen !== 'missing') await this.#declareDead();
-      this.#retry = Math.min(MAX_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
+      this.#failedChecks += 1;
     } finally {
       this.#checking = false;
       this.#schedule();

@@ -5,14 +5,14 @@ import { isLeaseholdError, LeaseholdError } from '../util/errors.ts';
 import type { Election, Leadership, Leasehold, Status } from '../index.ts';
 import { Term } from '../primitives/election/term.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
+import { ExponentialBackoff } from '../util/backoff.ts';
 
 /**
  * How long a candidate waits for the result of an election. The timeout exceeds the lease duration of 15 s, because
  * taking over from a dead leader takes that long.
  */
 const OUTCOME_TIMEOUT_MS = 20_000;
-const MIN_POLL_MS = 100;
-const MAX_POLL_MS = 2_000;
+const POLL_BACKOFF = { initialMs: 100, maxMs: 2_000 };
 /**
  * How much longer than `wait` a candidate campaigns if nobody seems to lead. This exceeds the retry period, for which
  * a candidate pauses after it has resigned.
@@ -41,9 +41,10 @@ export async function untilOtherLeads(
   signal: AbortSignal,
 ): Promise<void> {
   const deadline = clock.now() + OUTCOME_TIMEOUT_MS;
-  for (let delay = MIN_POLL_MS; clock.now() < deadline; delay = Math.min(2 * delay, MAX_POLL_MS)) {
+  const backoff = new ExponentialBackoff(POLL_BACKOFF);
+  while (clock.now() < deadline) {
     if (isLedByOther(election, await election.status({ signal }))) return;
-    await pause(clock, Math.min(delay, deadline - clock.now()), signal);
+    await pause(clock, Math.min(backoff.next(), deadline - clock.now()), signal);
   }
 }
 
@@ -131,7 +132,7 @@ export class Elections {
     if (timeout === 0) return untilOtherLeads(election, clock, signal);
     await pause(clock, timeout, signal);
     const limit = new AbortController();
-    const cancel = clock.schedule(MAX_POLL_MS, () => {
+    const cancel = clock.schedule(POLL_BACKOFF.maxMs, () => {
       const message = `the API server does not respond, so it is unknown who leads election ${election.name}`;
       limit.abort(new LeaseholdError('API_UNREACHABLE', message));
     });

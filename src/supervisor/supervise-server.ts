@@ -5,6 +5,7 @@ import { supervise } from './application.ts';
 import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { SignalHandling } from '../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
+import { backoffDelay } from '../util/backoff.ts';
 
 /**
  * The exit codes that indicate a crash. Node exits with 1 on an uncaught error. The lock server never uses these codes
@@ -18,7 +19,8 @@ const CRASH_EXIT_CODES: ReadonlySet<number> = new Set([
 ]);
 /** A server that crashes after running for this long is restarted without backoff. */
 const STABLE_AFTER_MS = 30_000;
-const MAX_BACKOFF_MS = 10_000;
+/** The backoff after repeated crashes. The first restart is immediate. */
+const BACKOFF = { initialMs: 500, maxMs: 10_000 };
 /**
  * How long to try to release locks after a shutdown request. The timeout is short, so that an unreachable API server
  * does not delay the exit.
@@ -50,18 +52,19 @@ export async function superviseServer(
     server = spawn(command, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
     return server;
   };
-  let backoffMs = 0;
+  let restarts = 0;
   while (!shutdown.aborted) {
     const startedAt = clock.now();
     const code = await supervise(command, start, shutdown, SHUTDOWN_TIMEOUT_MS);
     if (signals.received || !CRASH_EXIT_CODES.has(code)) return second.exitCode ?? code;
-    if (clock.now() - startedAt > STABLE_AFTER_MS) backoffMs = 0;
+    if (clock.now() - startedAt > STABLE_AFTER_MS) restarts = 0;
+    const backoffMs = restarts === 0 ? 0 : backoffDelay(BACKOFF, restarts - 1);
     const when = backoffMs === 0 ? 'at once' : `in ${String(backoffMs / 1_000)} s`;
     printMessage(
       `the lock server has crashed with exit code ${String(code)} and starts again ${when}`,
     );
     await pause(clock, backoffMs, shutdown);
-    backoffMs = Math.min(2 * backoffMs + 500, MAX_BACKOFF_MS);
+    restarts += 1;
   }
   return 0;
 }

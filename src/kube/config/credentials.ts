@@ -4,6 +4,7 @@ import type { ClusterAccess } from '../transport/sockets.ts';
 import { contents, isFields } from './kubeconfig-fields.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
+import { backoffDelay } from '../../util/backoff.ts';
 
 /**
  * Soft limit on concurrent calls of a credential plugin. If a call seems stuck, the plugin is called again. Once this
@@ -17,8 +18,7 @@ const STUCK_AFTER_MS = 30_000;
  * after a 401 has caused a call. It starts well below a session TTL, so that a transient failure does not make this
  * process lose its locks. It doubles up to several minutes, because some plugins open a browser tab on every call.
  */
-const MIN_BACKOFF_MS = 1_000;
-const MAX_BACKOFF_MS = 5 * 60_000;
+const BACKOFF = { initialMs: 1_000, maxMs: 5 * 60_000 };
 const NO_CERTIFICATE: Certificate = {};
 
 export type Certificate = Pick<AgentOptions, 'cert' | 'key'>;
@@ -76,8 +76,7 @@ export function cachedCredentials(
    */
   let retries = 0;
   let running = 0;
-  const backoff = (): number =>
-    Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** Math.max(0, retries - 1));
+  const backoff = (): number => backoffDelay(BACKOFF, Math.max(0, retries - 1));
   const start = (refused: boolean): Promise<ObtainedCredentials> => {
     calledAt = clock.now();
     ended = undefined;

@@ -7,17 +7,13 @@ import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../outcome.ts';
 import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
-const FIRST_RETRY_MS = 20;
-const MAX_RETRY_MS = 2_000;
+const FAILURE_BACKOFF = { initialMs: 20, maxMs: 2_000 };
 /** `waitOrWake()` ends a backoff early if the Lease changes. This initial part of the backoff is never skipped. */
 const MIN_RETRY_MS = 100;
-/**
- * The range of the backoff after a conflict. The first conflict is retried immediately. Later retries wait for a random
- * delay. The upper bound of that delay starts at `FIRST_CONFLICT_MS`, and doubles up to `MAX_CONFLICT_MS`.
- */
-const FIRST_CONFLICT_MS = 2;
-const MAX_CONFLICT_MS = 500;
+/** The backoff after repeated conflicts. The first conflict is retried immediately. */
+const CONFLICT_BACKOFF = { initialMs: 2, maxMs: 500, jitter: [0, 1] } as const;
 /**
  * How long a 403 may be retried as transient. After a restart, kube-apiserver denies permitted requests until its
  * caches have synced, which takes seconds, or minutes in large clusters. A longer denial means that the permission was
@@ -75,8 +71,9 @@ export class RetryPolicy {
   readonly #source: { readonly api: LeaseApi; readonly deps: Deps };
   readonly #lease: string;
   readonly #options: { readonly what: string; readonly most: number; readonly key: string };
-  #retry = FIRST_RETRY_MS;
-  #conflict = 0;
+  readonly #failureBackoff: ExponentialBackoff;
+  readonly #conflictBackoff: ExponentialBackoff;
+  #hasConflicted = false;
   /** Failures of the requests that the operation sends directly. */
   readonly #history = new FailureHistory();
   /** Failures of the operation's background requests: its watch and its renewals. */
@@ -95,12 +92,15 @@ export class RetryPolicy {
   ) {
     this.#source = source;
     this.#lease = lease;
-    this.#options = { what: `Lease ${lease}`, most: MAX_RETRY_MS, key: lease, ...options };
+    this.#options = { what: `Lease ${lease}`, most: FAILURE_BACKOFF.maxMs, key: lease, ...options };
+    this.#failureBackoff = new ExponentialBackoff(FAILURE_BACKOFF, source.deps.random);
+    this.#conflictBackoff = new ExponentialBackoff(CONFLICT_BACKOFF, source.deps.random);
   }
 
   reset(): void {
-    this.#retry = FIRST_RETRY_MS;
-    this.#conflict = 0;
+    this.#failureBackoff.reset();
+    this.#conflictBackoff.reset();
+    this.#hasConflicted = false;
     this.#history.reportedAt.clear();
     this.#history.permitted();
     this.#source.api.recentErrors.delete(this.#options.key);
@@ -111,9 +111,7 @@ export class RetryPolicy {
     const error = errorOf(outcome, `${action} ${this.#options.what}`);
     if (!this.#isTransient(outcome, this.#history)) throw error;
     this.#report(error, this.#history);
-    const delay = Math.max(retryAfterOf(outcome), this.#retry * (0.5 + this.#source.deps.random()));
-    this.#retry = Math.min(this.#options.most, this.#retry * 2);
-    return delay;
+    return Math.max(retryAfterOf(outcome), this.#failureBackoff.next(this.#options.most));
   }
 
   /** Waits for the backoff after a failed request, or until `signal` aborts. */
@@ -140,8 +138,8 @@ export class RetryPolicy {
 
   /** Returns the backoff after a conflict, in milliseconds. It grows with each consecutive conflict. */
   onConflict(): number {
-    const delay = this.#conflict * this.#source.deps.random();
-    this.#conflict = Math.min(MAX_CONFLICT_MS, this.#conflict * 2 || FIRST_CONFLICT_MS);
+    const delay = this.#hasConflicted ? this.#conflictBackoff.next() : 0;
+    this.#hasConflicted = true;
     return delay;
   }
 

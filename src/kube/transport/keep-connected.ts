@@ -2,6 +2,7 @@ import { isAborted } from '../../util/abort.ts';
 import { pause, type Clock, type Random } from '../../util/clock.ts';
 import type { Failure } from '../outcome.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
 export const OPEN_DEADLINE_MS = 10_000;
 /**
@@ -9,8 +10,7 @@ export const OPEN_DEADLINE_MS = 10_000;
  * considered dead.
  */
 export const WATCH_END_GRACE_MS = 10_000;
-const FIRST_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 5_000;
+const BACKOFF = { initialMs: 20, maxMs: 5_000 };
 
 export interface Ending {
   /** Undefined if the connection ended normally. */
@@ -30,18 +30,17 @@ export async function keepConnected(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   connect: () => Promise<Ending>,
   signal: AbortSignal,
-  maxForbiddenBackoff = MAX_BACKOFF_MS,
+  maxForbiddenBackoff = BACKOFF.maxMs,
 ): Promise<void> {
-  let backoff = FIRST_BACKOFF_MS;
+  const backoff = new ExponentialBackoff(BACKOFF, random);
   while (!isAborted(signal)) {
     const startedAt = clock.now();
     const { failure, isAtOnce = false } = await connect();
     if (isAtOnce) continue;
-    if (clock.now() - startedAt > MAX_BACKOFF_MS) backoff = FIRST_BACKOFF_MS;
+    if (clock.now() - startedAt > BACKOFF.maxMs) backoff.reset();
     const isForbidden = failure?.kind === 'refused' && failure.status === 403;
-    backoff = Math.min(isForbidden ? maxForbiddenBackoff : MAX_BACKOFF_MS, backoff);
-    await pause(clock, failure?.retryAfter ?? backoff * (0.5 + random()), signal);
-    backoff *= 2;
+    const delay = backoff.next(isForbidden ? maxForbiddenBackoff : BACKOFF.maxMs);
+    await pause(clock, failure?.retryAfter ?? delay, signal);
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../server/messages.ts';
 import type { Channel, Endpoint } from '../server/network.ts';
 import type { SessionCredentials, Service } from './service.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
 /** Minimum number of heartbeats that a client sends per TTL. */
 const HEARTBEATS_PER_TTL = 6;
@@ -18,8 +19,7 @@ const HEARTBEATS_PER_TTL = 6;
  * reconnects, because `hi` may have been lost.
  */
 const WELCOME_TIMEOUT_MS = 3_000;
-const FIRST_RETRY_MS = 20;
-const MAX_RETRY_MS = 1_000;
+const BACKOFF = { initialMs: 20, maxMs: 1_000, jitter: [0.5, 1] } as const;
 /** How long to wait for the server to close the connection after the client has sent its final `bye` message. */
 const GOODBYE_TIMEOUT_MS = 500;
 
@@ -48,7 +48,7 @@ export class ServerConnection {
   readonly #pendingHeartbeats = new Map<number, number>();
   #cancelHeartbeat: () => void = () => undefined;
   #cancelDial: () => void = () => undefined;
-  #backoffMs = FIRST_RETRY_MS;
+  readonly #backoff = new ExponentialBackoff(BACKOFF, () => this.#deps.random());
   #lastQueryId = 0;
   readonly #pendingQueries = new Map<number, (response: unknown) => void>();
   #isRetired = false;
@@ -165,8 +165,7 @@ export class ServerConnection {
     this.#service.onDisconnected(this);
     this.ttl = 0;
     if (this.#isRetired || !this.isMember) return;
-    const delay = this.#backoffMs * (0.5 + this.#deps.random() / 2);
-    this.#backoffMs = Math.min(MAX_RETRY_MS, this.#backoffMs * 2);
+    const delay = this.#backoff.next();
     this.#cancelDial = this.#deps.clock.schedule(delay, () => this.#dial());
   }
 
@@ -211,7 +210,7 @@ export class ServerConnection {
         if (sentAt === undefined) break;
         // Reset the reconnect backoff on a heartbeat response, not on authentication. A server may reject a client
         // right after authentication, and that client must not reconnect in a tight loop.
-        this.#backoffMs = FIRST_RETRY_MS;
+        this.#backoff.reset();
         for (const [partition, epoch] of message[2]) {
           this.#service.confirmed(this, partition, epoch, sentAt);
         }

@@ -9,6 +9,7 @@ import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../pr
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { handOver, removeEntries, writeSettlement } from './writes.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
 /**
  * Normally one write both releases the lock and grants it to the next waiter. After this many rejections of that write,
@@ -17,8 +18,7 @@ import { handOver, removeEntries, writeSettlement } from './writes.ts';
  * many rejections, the session marks the attempt as abandoned.
  */
 const MAX_REJECTIONS = 5;
-const FIRST_RETRY_MS = 20;
-const MAX_RETRY_MS = 1_000;
+const BACKOFF = { initialMs: 20, maxMs: 1_000 };
 
 /**
  * Removes an attempt from the lock, and grants the lock to the next waiters in the same write. The attempt is no longer
@@ -40,7 +40,7 @@ export async function release(
 ): Promise<boolean> {
   const { context, view } = target;
   const { session, id } = attempt;
-  const backoff = new ReleaseBackoff(stop ? session.ttl * 1_000 : MAX_RETRY_MS);
+  const backoff = new ReleaseBackoff(stop ? session.ttl * 1_000 : BACKOFF.maxMs);
   attempt.leave();
   const { clock } = context.deps;
   const leave = (
@@ -104,11 +104,10 @@ export async function removeStaleEntry(
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
-  #retry = FIRST_RETRY_MS;
-  readonly #maxRetryMs: number;
+  readonly #backoff: ExponentialBackoff;
 
-  constructor(maxRetryMs: number) {
-    this.#maxRetryMs = maxRetryMs;
+  constructor(maxMs: number) {
+    this.#backoff = new ExponentialBackoff({ ...BACKOFF, maxMs });
   }
 
   onFailure(failure: Failure): number {
@@ -117,9 +116,7 @@ class ReleaseBackoff implements Backoff {
     // own entry.
     const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
     if (isGuard || !isTemporary(failure)) this.onConflict();
-    const delay = Math.max(this.#retry, failure.retryAfter ?? 0);
-    this.#retry = Math.min(this.#maxRetryMs, this.#retry * 2);
-    return delay;
+    return Math.max(this.#backoff.next(), failure.retryAfter ?? 0);
   }
 
   /** @throws LeaseholdError after too many rejections */

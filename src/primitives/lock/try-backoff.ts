@@ -3,10 +3,9 @@ import { isTemporaryGuardDenial } from '../../kube/principal.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import type { Backoff } from '../../kube/lease/compare-and-swap.ts';
 import type { LockTarget } from './context.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
-/** The initial backoff after a conflict. It doubles on each retry, with full jitter. */
-const INITIAL_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 1_000;
+const CONFLICT_BACKOFF = { initialMs: 20, maxMs: 1_000, jitter: [0, 1] } as const;
 
 /**
  * The backoff of `tryAcquire()`. Retries a write only if the Lease has changed meanwhile, and fails immediately on
@@ -19,12 +18,13 @@ export class TryBackoff implements Backoff {
    */
   isDeniedByGuard = false;
   readonly #target: LockTarget;
-  #backoffMs = INITIAL_BACKOFF_MS;
+  readonly #backoff: ExponentialBackoff;
   #lastVersion: bigint | undefined;
   #unconfirmedWrite: Failure | undefined;
 
   constructor(target: LockTarget) {
     this.#target = target;
+    this.#backoff = new ExponentialBackoff(CONFLICT_BACKOFF, target.context.deps.random);
   }
 
   /** Throws if the last write got no response and the Lease has not changed since. Call it before each try. */
@@ -47,9 +47,7 @@ export class TryBackoff implements Backoff {
   }
 
   onConflict(): number {
-    const delay = this.#backoffMs * this.#target.context.deps.random();
-    this.#backoffMs = Math.min(MAX_BACKOFF_MS, this.#backoffMs * 2);
-    return delay;
+    return this.#backoff.next();
   }
 
   reset(): void {

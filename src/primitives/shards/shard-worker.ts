@@ -11,6 +11,7 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { QUEUE_PREFIX, recordIn } from '../../protocol/record.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 
 export interface OwnedShard {
   /** The number of the shard, from 0 to `count` - 1. */
@@ -50,9 +51,8 @@ export interface ShardWorkerContext {
 const WATCH_SLICE_MS = 5_000;
 /** The interval between shard starts, which limits a member to 100 starts per second. Lock servers have no limit. */
 const START_INTERVAL_MS = 10;
-/** The initial backoff before failed work is restarted. It doubles each time. */
-const FIRST_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 60_000;
+/** The backoff before failed work is restarted. */
+const BACKOFF = { initialMs: 1_000, maxMs: 60_000 };
 /** If the work ran for this long before it failed, the backoff is reset. */
 const BACKOFF_RESET_MS = 60_000;
 
@@ -73,13 +73,14 @@ export class ShardWorker {
   readonly #startupDelay: AbortSignal;
   readonly #stop = new AbortController();
   #moving: AbortController | undefined;
-  #retry = FIRST_RETRY_MS;
+  readonly #backoff: ExponentialBackoff;
 
   /** @param startupDelay - until this signal aborts, the worker takes the shard only if no other member owns it */
   constructor(context: ShardWorkerContext, shard: number, startupDelay: AbortSignal) {
     this.shard = shard;
     this.#context = context;
     this.#startupDelay = startupDelay;
+    this.#backoff = new ExponentialBackoff(BACKOFF, context.deps.random);
     this.done = this.#run();
   }
 
@@ -178,15 +179,14 @@ export class ShardWorker {
     } catch (error) {
       // Ignore errors after the signal has aborted, because work often stops by throwing.
       if (signal.aborted) return;
-      if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#retry = FIRST_RETRY_MS;
+      if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#backoff.reset();
       await this.#backOff(error, signal);
     }
   }
 
   async #backOff(failure: unknown, signal: AbortSignal): Promise<void> {
     const { name, deps } = this.#context;
-    const retryInMs = Math.round(this.#retry * (0.5 + deps.random()));
-    this.#retry = Math.min(MAX_RETRY_MS, this.#retry * 2);
+    const retryInMs = Math.round(this.#backoff.next());
     const error = textOf(failure);
     deps.observe({ type: 'shard-failed', shards: name, shard: this.shard, error, retryInMs });
     await pause(deps.clock, retryInMs, signal);
