@@ -35,6 +35,12 @@ export class LeaseholdError extends Error {
     super(message, options?.cause === undefined ? undefined : options);
     this.code = code;
   }
+
+  /** Lets `instanceof` recognize the errors of another copy of the package, such as one in another bundle. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (this === LeaseholdError) return isLeaseholdError(value);
+    return Function.prototype[Symbol.hasInstance].call(this, value);
+  }
 }
 
 /**
@@ -74,8 +80,8 @@ export function textOf(error: unknown): string {
 /**
  * Whether `error` is a {@link LeaseholdError}. If `code` is given, the error must also have that code.
  *
- * The function compares `name` and `code` instead of using `instanceof`. It therefore also recognizes errors from
- * another copy of the package in the same application.
+ * The function compares `name` and `code`, so it also recognizes errors from another copy of the package in the same
+ * application.
  */
 export function isLeaseholdError(
   error: unknown,
