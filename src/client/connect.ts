@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { limitOf, idleTimeoutOf, ttlSeconds, type Duration } from '../util/duration.ts';
 import { invalid, textOf } from '../util/errors.ts';
-import type { Observer } from '../util/events.ts';
+import type { Observer, RenewalObserver } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
@@ -20,6 +20,7 @@ import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
 import { VERSION, checkRuntime } from './version.ts';
+import { warnInWorker } from './exit-warning.ts';
 
 /**
  * Connects to the API server of this Pod, or of a kubeconfig.
@@ -51,13 +52,15 @@ export interface InternalOptions {
    * locks after this process has died.
    */
   readonly isForOthers?: boolean;
+  /** Receives the latency of renewals, for the program's own metrics. */
+  readonly onRenewal?: RenewalObserver | undefined;
 }
 
 /** Like {@link connect}, but for a given cluster. Checks the options before it opens the cluster. */
 export async function connectTo(
   open: () => Promise<Cluster>,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
-  { networkOf, isForOthers = false }: InternalOptions = {},
+  { networkOf, isForOthers = false, onRenewal }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
   checkOptions('connect', options);
@@ -70,7 +73,8 @@ export async function connectTo(
   const cluster = await open();
   const { access, transport, namespace, clock } = cluster;
   try {
-    const observe = await observerOf(options);
+    const telemetry = await openTelemetry(VERSION);
+    const observe = observerOf(options, telemetry?.observe);
     transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
     const isPermitted =
       (options.checkPermissions ?? true) &&
@@ -82,7 +86,7 @@ export async function connectTo(
     let stopListening = (): void => undefined;
     const leasehold = new Leasehold(
       transport,
-      { clock, random: Math.random, observe },
+      { clock, random: Math.random, observe, onRenewal: onRenewal ?? telemetry?.onRenewal },
       {
         namespace,
         identity,
@@ -100,6 +104,7 @@ export async function connectTo(
       },
     );
     const { releaseOnSignals: onAll = false, releaseOnSigterm = false } = options;
+    if (onAll || releaseOnSigterm) warnInWorker(options.logger);
     if (onAll) {
       stopListening = releaseOnSignals(leasehold, ENDING_SIGNALS, onAll === 'unless-handled');
     } else if (releaseOnSigterm) stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
@@ -141,13 +146,15 @@ function ownContainer({ owner }: Identity): string | undefined {
   return owner && containerOf(process.env, readMounts(), owner.uid);
 }
 
-async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): Promise<Observer> {
+function observerOf(
+  options: Pick<ConnectOptions, 'logger' | 'onEvent'>,
+  telemetry: Observer | undefined,
+): Observer {
   const { logger, onEvent } = options;
   const observers: Observer[] = [];
   if (onEvent) observers.push(onEvent);
   if (logger) observers.push(logTo(logger));
   if (!logger && !onEvent) observers.push(emitProcessWarning);
-  const telemetry = await openTelemetry(VERSION);
   if (telemetry) observers.push(telemetry);
   return fanOut(observers, (error, event) => {
     const message = `an observer of leasehold failed on event ${event.type}; it still receives events, but further failures are not reported`;

@@ -70,6 +70,10 @@ export class Elections {
     return known.election;
   }
 
+  get hasTerm(): boolean {
+    return [...this.#elections.values()].some(({ election }) => election.hasTerm);
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     await Promise.all([...this.#elections.values()].map(({ election }) => election.close()));

@@ -14,7 +14,7 @@ import type { Election } from '../primitives/election/election.ts';
 import type { ElectionOptions } from '../primitives/election/options.ts';
 import { type Group, Groups } from '../primitives/group/group.ts';
 import { statusReader } from '../inspect/status-reader.ts';
-import { leaseApi } from '../kube/lease/lease-api.ts';
+import { leaseApi, requestTimeout } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
 import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
@@ -43,11 +43,6 @@ import type { Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { SharedState } from './shared-state.ts';
 
-/**
- * The minimum request timeout. With a shorter timeout, many writes to a slow API server would time out. The client
- * would then not know whether those writes were applied.
- */
-const MIN_DEADLINE_MS = 2_000;
 /** How long `close()` waits for aborted `run()` callbacks before it emits a `close-waits` event. */
 const CLOSE_WARNING_MS = 5_000;
 
@@ -125,10 +120,7 @@ export class Leasehold implements AsyncDisposable {
     this.#onClosed = onClosed;
     this.#proxy = new ShutdownProxy(deps.clock);
     this.#untilAllClosed = untilAllClosed;
-    // Time out each request after a third of the TTL. If a connection is dead, this leaves time to retry on a new
-    // connection before the session expires.
-    const deadline = Math.max(MIN_DEADLINE_MS, (ttl * 1_000) / 3);
-    const api = leaseApi(requests, namespace, deadline, isPermitted);
+    const api = leaseApi(requests, namespace, requestTimeout(this.ttlMs), isPermitted);
     const sessionSettings = {
       ...identity,
       identity: identity.name,
@@ -162,6 +154,12 @@ export class Leasehold implements AsyncDisposable {
     this.#shards = new AllShards(context);
     this.#schedules = new Schedules(context);
     this.#shared = new SharedState(context);
+  }
+
+  /** @internal Whether this process has a session or a term, which others would have to wait for if it exited now. */
+  isUsingLeases(): boolean {
+    const { sessions } = this.#context;
+    return sessions.isInUse || this.#clientSessions.isInUse || this.#elections.hasTerm;
   }
 
   /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/guides/locks.md`. */

@@ -137,7 +137,9 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
 
 /** Emits a Node process warning for an important event. Used if the application has neither a logger nor `onEvent`. */
 export function emitProcessWarning(event: LeaseholdEvent): void {
-  if (WARN_WITHOUT_LOGGER.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
+  const isRejection = event.type === 'api-trouble' && event.isRejection;
+  if (isRejection || WARN_WITHOUT_LOGGER.has(event.type))
+    process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
 }
 
 export function levelOf(type: Type): Level {

@@ -1,4 +1,5 @@
 import type { Attributes, Meter, MetricOptions, Tracer } from '@opentelemetry/api';
+import type { Deps } from '../util/deps.ts';
 import type { Observer } from '../util/events.ts';
 
 /** The OpenTelemetry API sets this property of `globalThis` when an application registers an SDK. */
@@ -16,17 +17,24 @@ const SECONDS = {
 } satisfies MetricOptions;
 
 /**
- * Returns an observer that sends metrics and spans to the application's OpenTelemetry SDK. If no SDK is registered, it
+ * Returns the observers that send metrics and spans to the application's OpenTelemetry SDK. If no SDK is registered, it
  * loads nothing and returns undefined.
  */
-export async function openTelemetry(version: string): Promise<Observer | undefined> {
+export async function openTelemetry(
+  version: string,
+): Promise<Pick<Deps, 'observe' | 'onRenewal'> | undefined> {
   if (!(REGISTERED in globalThis)) return undefined;
   try {
     const api = await import('@opentelemetry/api');
-    return observerOf(
-      api.metrics.getMeter('leasehold', version),
-      api.trace.getTracer('leasehold', version),
-    );
+    const meter = api.metrics.getMeter('leasehold', version);
+    const renewals = meter.createHistogram('leasehold.renewal', {
+      description: 'Time that a successful renewal of a session or term took',
+      ...SECONDS,
+    });
+    return {
+      observe: observerOf(meter, api.trace.getTracer('leasehold', version)),
+      onRenewal: ({ kind, latencyMs }) => renewals.record(latencyMs / 1_000, { kind }),
+    };
   } catch {
     // `@opentelemetry/api` is an optional peer dependency, and cannot be imported from here.
     return undefined;

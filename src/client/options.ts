@@ -21,8 +21,8 @@ export interface ConnectOptions {
    */
   readonly identity?: string;
   /**
-   * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
-   * `docs/reference/configuration.md`.
+   * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. With a
+   * minute or more, locks outlast an outage of the API server of 70 % of it. Elections have their own `ttl`.
    */
   readonly ttl?: Duration;
   /**
@@ -31,6 +31,13 @@ export interface ConnectOptions {
    * with `Infinity`, renewals never stop. The default is `'1m'`.
    */
   readonly restAfter?: Duration;
+  /**
+   * Labels for every Lease that this client creates, for example to satisfy an admission policy. They are added to
+   * those in the environment variable `LEASEHOLD_LABELS`.
+   */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** Like `labels`, for annotations. The environment variable is `LEASEHOLD_ANNOTATIONS`. */
+  readonly annotations?: Readonly<Record<string, string>>;
   /** A pino logger, or one with the same methods. Nothing is logged by default. */
   readonly logger?: EventLogger;
   /** Called with every event of locks, elections and the session. */

@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import { sharedByCopies } from '../util/shared.ts';
 import { outsideOfWork } from '../util/task-tracker.ts';
 import type { Leasehold } from './leasehold.ts';
+import { warnIfInterrupted } from './exit-warning.ts';
 
 type Client = Pick<Leasehold, 'close'>;
 
@@ -50,13 +51,16 @@ let firstSignalAt = 0;
  * @param unlessHandled - whether to ignore a signal for which the application has a listener
  */
 export function releaseOnSignals(
-  leasehold: Client,
+  leasehold: Client & Partial<Pick<Leasehold, 'isUsingLeases'>>,
   signals: readonly EndingSignal[],
   unlessHandled = false,
 ): () => void {
   // Call `close()` outside of any `run()` async context. The signal handler may have inherited the context of a `run()`
   // callback. In that context, `close()` would not wait for the callback.
-  const client = { close: () => outsideOfWork(() => leasehold.close()) };
+  const close = (): Promise<void> => outsideOfWork(() => leasehold.close());
+  const client = {
+    close: () => warnIfInterrupted(close(), () => leasehold.isUsingLeases?.() === true),
+  };
   return sharedByCopies('signals', () => ({ release })).release(client, signals, unlessHandled);
 }
 

@@ -29,6 +29,7 @@ import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
 import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.ts';
 import type { LeaseNames } from './views.ts';
+import { timingOf } from '../protocol/renewal-timing.ts';
 
 /**
  * The fields of a Lease that are needed for display. The rest is dropped, because there may be ten thousand Leases.
@@ -178,6 +179,7 @@ function electionFacts(lease: Lease, identified: LeaseIdentity) {
     /** When the last term ended, by the clock of the process that ended it. */
     releasedAt: free ? parseTime(spec?.renewTime) : undefined,
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
+    timing: timingOf(lease),
     transitions: spec?.leaseTransitions ?? 0,
     last: lastTerm(lease),
     /** The candidate that the previous leader has named as its successor. */

@@ -7,6 +7,7 @@ import { Transport } from './transport/transport.ts';
 import { inClusterAccess, isInCluster } from './config/in-cluster.ts';
 import type { KubeConfigLike } from './config/kubeconfig-like.ts';
 import { systemClock } from './system-clock.ts';
+import { commonMetadata, type CommonMetadata } from './common-metadata.ts';
 
 /** Selects a cluster and a namespace. The fields have the same meaning as the options of `connect()`. */
 export interface ClusterChoice {
@@ -34,7 +35,8 @@ export interface Overrides {
 }
 
 /** Like {@link ClusterChoice}, but also accepts a `KubeConfig` object instead of a file. */
-interface OpenOptions extends Omit<ClusterChoice, 'kubeconfig'>, Overrides {
+interface OpenOptions
+  extends Omit<ClusterChoice, 'kubeconfig'>, Overrides, Partial<CommonMetadata> {
   readonly kubeconfig?: string | KubeConfigLike | undefined;
 }
 
@@ -61,6 +63,7 @@ export interface Cluster {
 export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   if (choice.namespace !== undefined) checkNamespace(choice.namespace);
   const limit = limitOf(choice.requestTimeout);
+  const metadata = commonMetadata(choice, process.env);
   const clock = systemClock();
   const access = await accessOf(choice, clock);
   const namespace = choice.namespace ?? access.namespace;
@@ -72,7 +75,7 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,
-    transport: new Transport(access, clock, limit),
+    transport: new Transport(access, clock, limit, metadata),
     namespace,
     clock,
     choice: { kubeconfig: file, context, cluster, user, as, asGroup, asUid },

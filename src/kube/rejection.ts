@@ -11,6 +11,8 @@ type RejectionCause =
 const NOT_AUTHORIZED =
   /cannot (\w+) resource "([^"]+)" in API group "([^"]*)"(?: in the namespace "([^"]+)")?/;
 
+const QUOTA_DENIAL = /(?:exceeded|failed|status unknown for) quota(?:: ([\w.-]+))?/;
+
 /** The first match counts. The group of each pattern, if any, is the name of the object that rejects. */
 const ADMISSION = [
   {
@@ -31,7 +33,7 @@ const ADMISSION = [
     remedy: 'change the rules of that webhook, or exempt this request from it',
   },
   {
-    pattern: /(?:exceeded|failed|status unknown for) quota(?:: ([\w.-]+))?/,
+    pattern: QUOTA_DENIAL,
     by: 'ResourceQuota',
     remedy: 'raise that quota, or delete objects that count against it',
   },
@@ -69,4 +71,13 @@ export function lacksPermission(outcome: Outcome<unknown>): boolean {
 /** Like {@link lacksPermission}, but false for a 403 that names no permission. */
 export function isRbacDenial(refused: Refused): boolean {
   return lacksPermission(refused) && NOT_AUTHORIZED.test(refused.message);
+}
+
+export function isQuotaDenial({ status, message }: Refused): boolean {
+  return status === 403 && QUOTA_DENIAL.test(message);
+}
+
+/** Whether a CREATE failed because concurrent requests changed the usage of the same ResourceQuota. */
+export function isQuotaConflict({ status, message }: Refused): boolean {
+  return status === 409 && message.includes('resourcequotas');
 }

@@ -1,6 +1,6 @@
 import { LeaseholdError, isLeaseholdError, textOf } from '../util/errors.ts';
 import { isRedirect } from './transport/response.ts';
-import { rejectionCause } from './rejection.ts';
+import { isQuotaConflict, rejectionCause } from './rejection.ts';
 import { isTemporaryGuardDenial } from './principal.ts';
 import {
   isMissing,
@@ -14,6 +14,16 @@ import {
 const UNKNOWN_DENIAL =
   'the response names no missing RBAC permission: check admission control, proxies, and the roles in docs/operations/permissions.md';
 
+const passing = new WeakSet<object>();
+
+/**
+ * Whether the error is a rejection that can end without a change to this process: by a webhook, a policy or a quota, or
+ * for a permission that the process had before.
+ */
+export function mayPass(error: unknown): error is LeaseholdError {
+  return isLeaseholdError(error) && passing.has(error);
+}
+
 /**
  * Converts a failed request into a `LeaseholdError`.
  *
@@ -25,7 +35,11 @@ export function errorOf(
   action: string,
   permission?: string,
 ): LeaseholdError {
-  if (outcome.kind === 'refused') return rejectionError(outcome, action, permission);
+  if (outcome.kind === 'refused') {
+    const error = rejectionError(outcome, action, permission);
+    if (outcome.mayPass || rejectionCause(outcome).kind === 'admission') passing.add(error);
+    return error;
+  }
   const message = `cannot ${action}: ${explainUnknown(outcome)}`;
   return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
 }
@@ -39,7 +53,7 @@ export function needsLogin(failure: Failure): boolean {
   return failure.kind === 'unknown' && isLeaseholdError(failure.error, 'CONFIGURATION');
 }
 
-function explainUnknown({ error, status }: Unknown): string {
+function explainUnknown({ error, status, sent }: Unknown): string {
   // The request was not sent, and the error already says what is wrong with the credentials.
   if (isLeaseholdError(error, 'CONFIGURATION')) return error.message;
   if (status === 401) {
@@ -57,7 +71,10 @@ function explainUnknown({ error, status }: Unknown): string {
   if (status !== undefined) {
     return `unexpected response (${textOf(error)}); check the address of the API server, and any proxy in front of it`;
   }
-  return `the API server did not respond (${textOf(error)}); check its address and the network`;
+  const remedy = sent
+    ? 'check its health and latency, and the network'
+    : 'check its address and the network';
+  return `the API server did not respond (${textOf(error)}); ${remedy}`;
 }
 
 /**
@@ -100,9 +117,14 @@ function rejectionError(refused: Refused, action: string, permission?: string): 
     );
   }
   if (cause.kind === 'admission') {
+    const needsMetadata =
+      /^(create|write) /.test(action) && /label|annotation/i.test(refused.message);
+    const hint = needsMetadata
+      ? '; to add labels or annotations to new Leases, set LEASEHOLD_LABELS or LEASEHOLD_ANNOTATIONS'
+      : '';
     return new LeaseholdError(
       refused.status === 403 ? 'FORBIDDEN' : 'API_ERROR',
-      `cannot ${action}: rejected by ${cause.by} (${response}); ${cause.remedy}`,
+      `cannot ${action}: rejected by ${cause.by} (${response}); ${cause.remedy}${hint}`,
     );
   }
   if (cause.kind === 'authorization') {
@@ -137,10 +159,11 @@ export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }
 }
 
 /**
- * Whether a retry may succeed: the server is busy or unreachable, credentials are being rotated, or the guard's
- * rejection is temporary.
+ * Whether a retry may succeed: the server is busy or unreachable, credentials are being rotated, a quota
+ * is contended, or the guard's rejection is temporary.
  */
 export function isTemporary(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): boolean {
   if (outcome.kind === 'unknown' || outcome.status === 429 || outcome.status === 401) return true;
+  if (isQuotaConflict(outcome)) return true;
   return outcome.status === 403 && isTemporaryGuardDenial(outcome.message);
 }

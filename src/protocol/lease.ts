@@ -69,6 +69,8 @@ export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
 export const TERM_ANNOTATION = 'leasehold.dev/term';
 /** On an election's Lease: the Pod and the container that wrote the last renewal. */
 export const LEADER_POD_ANNOTATION = 'leasehold.dev/leader-pod';
+/** How the holder of a session or term with a long TTL renews it; see `renewal-timing.ts`. */
+export const TIMING_ANNOTATION = 'leasehold.dev/timing';
 export const VALUE_ANNOTATION = 'leasehold.dev/value';
 export const PRIORITY_ANNOTATION = 'leasehold.dev/priority';
 /** A label on an election's Lease. If it is set to `enabled`, the operator labels the leader's Pod. */

@@ -31,6 +31,8 @@ export interface LockRecord {
    * An override of the semaphore's number of permits. A Lease with an override is kept even without holders or waiters.
    */
   readonly resized: PermitsOverride | undefined;
+  /** Set if another controller has added a finalizer. Such a record is emptied, and never deleted. */
+  readonly hasFinalizers?: true;
   /** The pending requests to release the lock. Maps the holder's attempt id to the reason for the request. */
   readonly releaseRequests: ReadonlyMap<string, string>;
 }
@@ -62,6 +64,7 @@ export function parseRecord(lease: Lease): LockRecord {
     unreadableHolders,
     unreadableQueue,
     resized: parseResizing(annotations[PERMITS_ANNOTATION] ?? ''),
+    ...(lease.metadata.finalizers?.length ? { hasFinalizers: true } : {}),
     releaseRequests: new Map(requests),
   };
 }

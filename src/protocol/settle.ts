@@ -76,7 +76,9 @@ export function settle(
     }
   }
 
-  if (holders.length === 0 && waiting === 0 && !blocked && !record.resized) {
+  // A finalizer would postpone the DELETE, which could then remove the record of a later holder.
+  const isKept = record.resized !== undefined || record.hasFinalizers;
+  if (holders.length === 0 && waiting === 0 && !blocked && !isKept) {
     return { action: 'delete' };
   }
   if (Object.keys(annotations).length === 0) return { action: 'none' };

@@ -1,9 +1,14 @@
+import { isAborted } from '../util/abort.ts';
+import { ExponentialBackoff } from '../util/backoff.ts';
 import { inBackground, type Clock } from '../util/clock.ts';
+import type { Deps } from '../util/deps.ts';
+import type { Renewal } from '../util/events.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { validUntil } from '../protocol/validity.ts';
-import type { LeaseApi } from '../kube/lease/lease-api.ts';
+import type { LeaseApi, RequestLimits } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
+import { RenewalLog } from './renewal-log.ts';
 
 export interface KeepAliveTimes {
   /** After this many ms without a renewal, other processes may revoke or take over the Lease. */
@@ -12,13 +17,26 @@ export interface KeepAliveTimes {
   readonly margin: number;
   /** The interval between successful renewals. */
   readonly renewEvery: number;
-  /** The delay before a failed renewal is retried. */
+  /** The first delay before a renewal that has failed, or has no response yet, is sent again. */
   readonly retryEvery: number;
 }
 
-const MIN_DEADLINE_MS = 500;
-/** The maximum request timeout. It ensures that a dead connection is detected quickly even with a long TTL. */
-const MAX_DEADLINE_MS = 20_000;
+/** Jitter keeps the clients of a restarted API server from returning at the same moment. */
+const BACKOFF = { maxMs: 5_000, jitter: [0.75, 1.25] } as const;
+const MIN_RETRY_MS = 200;
+/** Limits the open connections in a long outage. The first request of a renewal has no such limit. */
+const HEDGE_TIMEOUT_MS = 15_000;
+
+/** The requests of one renewal. They name the same `resourceVersion`, so the API server stores at most one. */
+interface PendingRenewal {
+  readonly abort: AbortController;
+  readonly ended: PromiseWithResolvers<void>;
+  /** When the first request has taken too long, and may be on a dead connection. */
+  readonly overdueAt: number;
+  inFlight: number;
+  /** Whether the owner has changed what it wants to store since the first request was built. */
+  isOutdated: boolean;
+}
 
 export interface Loss {
   readonly reason: 'expired' | 'taken' | 'deleted';
@@ -26,6 +44,7 @@ export interface Loss {
 }
 
 export interface KeepAliveOwner {
+  readonly kind: Renewal['kind'];
   /** Whether this process still owns the given Lease, which was just read from the API server. */
   isMine(lease: Lease): boolean;
   /** Builds the next renewal of the Lease. It must use the given `renewTime`. */
@@ -46,6 +65,9 @@ export interface KeepAliveOwner {
  *
  * Validity counts from the moment before the last successful renewal was sent. A lost Lease is
  * never renewed again, even if the server would accept it.
+ *
+ * A slow API server and a dead connection look the same. So a request stays open while its response could still
+ * count, and if it is overdue, a hedged request follows on a new connection.
  */
 export class KeepAlive {
   readonly #api: LeaseApi;
@@ -58,21 +80,18 @@ export class KeepAlive {
   #cancelRenewal: () => void = () => undefined;
   #cancelWarning: () => void = () => undefined;
   #cancelExpiry: () => void = () => undefined;
-  #renewing: Promise<void> | undefined;
-  /**
-   * Counts the calls of `renewNow()` during a renewal in flight. That renewal may lack a change that the caller wants
-   * to store, so a second renewal follows.
-   */
-  #requested = 0;
-  readonly #abort = new AbortController();
+  #pending: PendingRenewal | undefined;
+  readonly #backoff: ExponentialBackoff;
+  /** The backoff that applies to the latest request. */
+  #backoffMs = 0;
+  readonly #log = new RenewalLog();
+  readonly #onRenewal: Deps['onRenewal'];
   /** The renewals with an unknown outcome. Maps each `renewTime` to the time when the request was sent. */
   readonly #unconfirmedRenewals = new Map<string, number>();
-  /** The API server's last error response since a renewal has succeeded. It explains an expiry. */
-  #lastError: string | undefined;
 
   /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
-    deps: { api: LeaseApi; clock: Clock; times: KeepAliveTimes; owner: KeepAliveOwner },
+    deps: Omit<Deps, 'observe'> & { api: LeaseApi; times: KeepAliveTimes; owner: KeepAliveOwner },
     lease: Lease,
     sentAt: number,
   ) {
@@ -80,6 +99,9 @@ export class KeepAlive {
     this.#clock = deps.clock;
     this.#times = deps.times;
     this.#owner = deps.owner;
+    this.#onRenewal = deps.onRenewal;
+    const initialMs = deps.times.retryEvery;
+    this.#backoff = new ExponentialBackoff({ ...BACKOFF, initialMs }, deps.random);
     this.#lease = lease;
     this.#validUntil = validUntil(sentAt, deps.times.ttl, deps.times.margin);
   }
@@ -107,42 +129,26 @@ export class KeepAlive {
     return this.#state === 'kept';
   }
 
-  /** Renews immediately. Resolves when the renewal has finished, whether or not it succeeded. */
-  async renewNow(): Promise<void> {
-    if (this.#renewing) {
-      // The caller may have changed the Lease's content after the renewal in flight was built. So request another
-      // renewal.
-      this.#requested += 1;
-      await this.#renewing;
-      return;
-    }
-    this.#cancelRenewal();
-    this.#renewing = inBackground(this.#clock, () => this.#renewUntilSettled());
-    await this.#renewing;
+  /** How long the last successful renewal took, in milliseconds. */
+  get latencyMs(): number {
+    return this.#log.latencyMs;
   }
 
-  /**
-   * Returns the options for the next request. The timeout is normally at most half of the time until the Lease expires.
-   * That leaves time for a retry if the request hangs on a dead connection.
-   */
-  limits(): { deadline: number; signal: AbortSignal; lane: 'heartbeats' } {
-    const left = this.#validUntil - this.#clock.now();
-    return {
-      deadline: Math.min(
-        this.#times.renewEvery,
-        MAX_DEADLINE_MS,
-        Math.max(MIN_DEADLINE_MS, left / 2),
-      ),
-      signal: this.#abort.signal,
-      lane: 'heartbeats',
-    };
+  /** Renews immediately, or right after the renewal in flight. */
+  renewNow(): void {
+    if (this.#pending) this.#pending.isOutdated = true;
+    else this.#send();
   }
 
-  /** Stops renewing; the Lease is left as it is. Resolves when no renewal is in flight. */
+  /** Stops renewing; the Lease is left as it is. Waits for a renewal in flight, until that is overdue. */
   async end(): Promise<void> {
     if (this.#state === 'kept') this.#state = 'ended';
     this.#disarm();
-    await this.#renewing;
+    const pending = this.#pending;
+    if (!pending) return;
+    const cancel = this.#at(pending.overdueAt, () => this.#finish(pending));
+    await pending.ended.promise;
+    cancel();
   }
 
   /**
@@ -154,8 +160,8 @@ export class KeepAlive {
 
   #checkExpiry(): void {
     if (this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
-      const cause = this.#lastError === undefined ? '' : ` (${this.#lastError})`;
-      this.#lose({ reason: 'expired', detail: `no renewal succeeded in time${cause}` });
+      const cause = this.#log.causeOfExpiry(this.#clock.now());
+      this.#lose({ reason: 'expired', detail: `no renewal succeeded in time (${cause})` });
     }
   }
 
@@ -163,7 +169,7 @@ export class KeepAlive {
     if (this.#state !== 'kept') return;
     this.#state = 'lost';
     this.#disarm();
-    this.#abort.abort();
+    if (this.#pending) this.#finish(this.#pending);
     this.#owner.onLost(loss);
   }
 
@@ -179,38 +185,74 @@ export class KeepAlive {
    */
   #arm(sentAt: number): void {
     this.#disarm();
-    const now = this.#clock.now();
-    const at = (moment: number, task: () => void): (() => void) =>
-      this.#clock.schedule(Math.max(0, moment - now), task);
-    this.#cancelRenewal = at(sentAt + this.#times.renewEvery, () => void this.renewNow());
+    this.#sendAt(sentAt + this.#times.renewEvery);
     const window = this.#validUntil - sentAt;
-    this.#cancelWarning = at(this.#validUntil - window / 3, () => {
+    this.#cancelWarning = this.#at(this.#validUntil - window / 3, () => {
       if (this.#state === 'kept') this.#owner.onWarning(this.#validUntil);
     });
-    this.#cancelExpiry = at(this.#validUntil, () => this.#checkExpiry());
+    this.#cancelExpiry = this.#at(this.#validUntil, () => this.#checkExpiry());
   }
 
-  async #renewUntilSettled(): Promise<void> {
-    try {
-      let served: number;
-      do {
-        served = this.#requested;
-        await this.#renewOnce();
-      } while (this.#requested !== served && this.#isValid());
-    } finally {
-      this.#renewing = undefined;
-    }
+  #at(moment: number, task: () => void): () => void {
+    return this.#clock.schedule(Math.max(0, moment - this.#clock.now()), task);
   }
 
-  async #renewOnce(): Promise<void> {
+  #sendAt(moment: number): void {
+    this.#cancelRenewal();
+    this.#log.scheduled(Math.max(moment, this.#clock.now()));
+    this.#cancelRenewal = this.#at(moment, () => this.#send());
+  }
+
+  /** Starts a renewal, or hedges the one in flight. */
+  #send(): void {
+    if (!this.#isValid()) return;
+    const now = this.#clock.now();
+    this.#log.sent(now);
+    this.#backoffMs = this.#backoff.next();
+    // A server that was slow at the last renewal gets that much time again, so that hedging does not add to its load.
+    const expectedMs = Math.min(1.2 * this.latencyMs, 0.9 * (this.#validUntil - now));
+    const overdueAt = now + Math.max(this.#retryDelay(), this.#pending ? 0 : expectedMs);
+    const pending = (this.#pending ??= {
+      abort: new AbortController(),
+      ended: Promise.withResolvers(),
+      overdueAt,
+      inFlight: 0,
+      isOutdated: false,
+    });
+    pending.inFlight += 1;
+    this.#sendAt(overdueAt);
+    void inBackground(this.#clock, () => this.#renew(pending)).finally(() => {
+      pending.inFlight -= 1;
+      if (pending.inFlight === 0) this.#finish(pending);
+    });
+  }
+
+  /** Ends a renewal, and aborts its remaining requests. */
+  #finish(pending: PendingRenewal): void {
+    if (this.#pending !== pending) return;
+    this.#pending = undefined;
+    if (pending.inFlight > 0) pending.abort.abort();
+    pending.ended.resolve();
+    if (pending.isOutdated) this.#send();
+  }
+
+  async #renew(pending: PendingRenewal): Promise<void> {
+    const { signal } = pending.abort;
+    const isHedge = pending.inFlight > 1;
+    const limits = (): RequestLimits => {
+      const left = this.#validUntil - this.#clock.now();
+      const deadline = isHedge ? Math.min(left, HEDGE_TIMEOUT_MS) : left;
+      return { deadline, signal, lane: 'heartbeats', isHedge, isRetriedByCaller: true };
+    };
     while (this.#isValid()) {
       const sentAt = this.#clock.now();
       const renewTime = this.#nextRenewTime();
       this.#unconfirmedRenewals.set(renewTime, sentAt);
       const outcome = await this.#api.replace(
         this.#owner.renewal(this.#lease, renewTime),
-        this.limits(),
+        limits(),
       );
+      if (isAborted(signal)) return;
       // Store the new resourceVersion even if `end()` was called meanwhile. The caller of `end()` needs that version to
       // delete or release the Lease.
       if (outcome.kind === 'done') this.#lease = outcome.body;
@@ -221,24 +263,29 @@ export class KeepAlive {
         this.#succeeded(outcome.body, sentAt);
         return;
       }
-      if (outcome.kind === 'refused') this.#unconfirmedRenewals.delete(renewTime);
-      if (outcome.status !== undefined && !isConflict(outcome)) {
-        this.#lastError = errorOf(outcome, `renew Lease ${this.#lease.metadata.name}`).message;
+      if (outcome.kind === 'refused' || !outcome.sent) this.#unconfirmedRenewals.delete(renewTime);
+      const hasChanged = isConflict(outcome) || isMissing(outcome);
+      const isUnanswered =
+        outcome.kind === 'unknown' && outcome.sent && outcome.status === undefined;
+      if (!hasChanged && !isUnanswered) {
+        this.#log.failed(errorOf(outcome, `renew Lease ${this.#lease.metadata.name}`).message);
       }
-      const shouldRetry = await this.#afterFailure(outcome);
+      // The next hedged request is already scheduled. If this write was stored after all, that request conflicts.
+      if (!hasChanged && pending.inFlight > 1) return;
+      const shouldRetry = await this.#afterFailure(outcome, limits());
       if (!shouldRetry) return;
     }
   }
 
   /** Handles a failed renewal, and returns whether to retry immediately. */
-  async #afterFailure(outcome: Failure): Promise<boolean> {
+  async #afterFailure(outcome: Failure, limits: RequestLimits): Promise<boolean> {
     const isDoubtful = outcome.kind === 'unknown' && outcome.sent;
     if (!isDoubtful && !isConflict(outcome) && !isMissing(outcome)) {
       this.#retryLater(outcome.retryAfter);
       return false;
     }
-    const read = await this.#api.get(this.#lease.metadata.name, this.limits());
-    if (!this.#isValid()) return false;
+    const read = await this.#api.get(this.#lease.metadata.name, limits);
+    if (isAborted(limits.signal) || !this.#isValid()) return false;
     const loss = this.#lossIn(read);
     if (loss) {
       this.#lose(loss);
@@ -283,24 +330,33 @@ export class KeepAlive {
   #succeeded(lease: Lease, sentAt: number): void {
     this.#lease = lease;
     this.#unconfirmedRenewals.clear();
-    this.#lastError = undefined;
+    this.#backoff.reset();
     this.#validUntil = Math.max(
       this.#validUntil,
       validUntil(sentAt, this.#times.ttl, this.#times.margin),
     );
     this.#checkExpiry();
     if (this.#state !== 'kept') return;
+    const latencyMs = this.#clock.now() - sentAt;
+    this.#log.succeeded(latencyMs);
     this.#arm(sentAt);
+    if (this.#pending) this.#finish(this.#pending);
     this.#owner.onRenewed?.(lease);
+    this.#onRenewal?.({ kind: this.#owner.kind, latencyMs });
   }
 
   #retryLater(retryAfter: number | undefined): void {
-    if (this.#state !== 'kept') return;
-    this.#cancelRenewal();
-    // Cap Retry-After: the server may ask for 30 s, by which time the Lease would be lost.
+    if (this.#state === 'kept') this.#sendAt(this.#clock.now() + this.#retryDelay(retryAfter));
+  }
+
+  /**
+   * Returns the delay until the next request. It is at most half of the remaining validity, whatever `Retry-After`
+   * says, so that a renewal still succeeds if an outage ends at the last moment.
+   */
+  #retryDelay(retryAfter = 0): number {
     const left = this.#validUntil - this.#clock.now();
-    const delay = Math.max(Math.min(retryAfter ?? 0, left / 2), this.#times.retryEvery);
-    this.#cancelRenewal = this.#clock.schedule(delay, () => void this.renewNow());
+    const delay = Math.min(Math.max(retryAfter, this.#backoffMs), left / 2);
+    return Math.max(delay, Math.min(MIN_RETRY_MS, this.#times.retryEvery));
   }
 
   /**

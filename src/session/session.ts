@@ -1,5 +1,5 @@
 import { unlessAborted } from '../util/abort.ts';
-import type { Clock } from '../util/clock.ts';
+import type { Deps } from '../util/deps.ts';
 import { attemptId } from '../protocol/entry.ts';
 import type { Observer } from '../util/events.ts';
 import {
@@ -9,7 +9,7 @@ import {
   WAITS_ANNOTATION,
   type Lease,
 } from '../protocol/lease.ts';
-import { MARGIN } from '../protocol/validity.ts';
+import { MARGIN, renewalInterval } from '../protocol/validity.ts';
 import { formatWaits, type Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { KeepAlive, type Loss, type KeepAliveTimes } from './keep-alive.ts';
@@ -24,17 +24,24 @@ const MAX_ABANDONED = 256;
 /** Maximum number of renewals that `publish()` waits for. */
 const MAX_PUBLISH_RENEWALS = 3;
 
-/** Caps the retry interval of sessions with a long TTL, because callers may be waiting for the renewal. */
-const MAX_RETRY_MS = 5_000;
+/** A session with a long TTL retries as early as the default, because callers may be waiting for the renewal. */
+const MAX_FIRST_RETRY_MS = 1_000;
 
 /**
- * Returns the timing of a session. The owner renews the session three times per TTL. The owner relies on the session
- * for 80 % of the TTL, measured from when the last successful renewal was sent.
+ * Returns the timing of a session. The owner relies on the session for 80 % of the TTL, measured from when the last
+ * successful renewal was sent.
  */
-export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
+export function sessionTimes(
+  ttlSeconds: number,
+  renewEvery = renewalInterval(ttlSeconds * 1_000),
+): KeepAliveTimes {
   const ttl = ttlSeconds * 1_000;
-  const retryEvery = Math.min(ttl / 15, MAX_RETRY_MS);
-  return { ttl, margin: ttl * MARGIN, renewEvery: ttl / 3, retryEvery };
+  return {
+    ttl,
+    margin: ttl * MARGIN,
+    renewEvery,
+    retryEvery: Math.min(ttl / 15, MAX_FIRST_RETRY_MS),
+  };
 }
 
 /** The lifecycle state of an attempt; see the diagram of {@link Attempt}. */
@@ -144,7 +151,7 @@ export class Session {
   readonly #whenRenewed: (() => void)[] = [];
 
   constructor(
-    deps: { api: LeaseApi; clock: Clock; observe: Observer; announcer: Announcer },
+    deps: Deps & { api: LeaseApi; announcer: Announcer; renewEvery?: number | undefined },
     suffix: string,
     lease: Lease,
     sentAt: number,
@@ -159,10 +166,10 @@ export class Session {
     const holder = lease.spec?.holderIdentity ?? '';
     this.#keepAlive = new KeepAlive(
       {
-        api: deps.api,
-        clock: deps.clock,
-        times: sessionTimes(this.ttl),
+        ...deps,
+        times: sessionTimes(this.ttl, deps.renewEvery),
         owner: {
+          kind: 'session',
           isMine: (read) => read.spec?.holderIdentity === holder,
           renewal: (read, renewTime) => this.#renewal(read, renewTime),
           onWarning: (until) => {
@@ -191,6 +198,11 @@ export class Session {
 
   get validUntil(): number {
     return this.#keepAlive.validUntil;
+  }
+
+  /** How long the last successful renewal took, in milliseconds. */
+  get latencyMs(): number {
+    return this.#keepAlive.latencyMs;
   }
 
   get signal(): AbortSignal {
@@ -312,14 +324,14 @@ export class Session {
     for (let tries = 0; tries < MAX_PUBLISH_RENEWALS && this.valid; tries += 1) {
       if (this.lease.metadata.annotations?.[key] === value) return;
       const renewed = new Promise<void>((resolve) => this.#whenRenewed.push(resolve));
-      void this.#keepAlive.renewNow();
+      this.#keepAlive.renewNow();
       await unlessAborted(renewed, this.signal);
     }
   }
 
   /** Renews immediately, to find out whether the session was revoked or deleted. */
-  async checkNow(): Promise<void> {
-    await this.#keepAlive.renewNow();
+  checkNow(): void {
+    this.#keepAlive.renewNow();
   }
 
   end(): Promise<void> {
@@ -365,7 +377,7 @@ export class Session {
 
   #abandon(id: string, why: string): void {
     this.#addAbandoned(id, why);
-    if (this.valid) void this.#keepAlive.renewNow();
+    if (this.valid) this.#keepAlive.renewNow();
   }
 
   #addAbandoned(id: string, why: string): void {

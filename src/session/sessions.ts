@@ -16,11 +16,14 @@ import { errorOf } from '../kube/status-error.ts';
 import { compareAndSwap, type Backoff } from '../kube/lease/compare-and-swap.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes } from './session.ts';
+import { withTiming } from '../protocol/renewal-timing.ts';
 
 export interface SessionOptions {
   readonly identity: string;
   /** In seconds. */
   readonly ttl: number;
+  /** The interval between renewals, in milliseconds. By default it follows from the TTL. */
+  readonly renewEvery?: number | undefined;
   readonly owner: OwnerReference | undefined;
   readonly principal?: Principal;
   readonly container?: string | undefined;
@@ -36,6 +39,8 @@ export interface SessionOptions {
 }
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
+/** As long as the slowest write under which a session with the default TTL survives. `close()` waits for it. */
+const WRITE_LIMITS = { ...LIMITS, deadline: 6_000 };
 /**
  * The maximum number of tries to delete the Lease of an ended session, with one try per TTL. If all tries fail, the
  * operator deletes the Lease.
@@ -156,6 +161,11 @@ export class Sessions {
     for (const entry of entries) this.ownerOf(entry)?.abandonIfFinished(entry.id);
   }
 
+  /** Whether a lock may have an entry of this process. */
+  get isInUse(): boolean {
+    return [...this.#all].some((session) => !session.idle);
+  }
+
   get waits(): readonly (Wait & { readonly session: string })[] {
     return [...this.#all].flatMap((session) =>
       session.waits.map((wait) => ({ ...wait, session: session.name })),
@@ -189,8 +199,10 @@ export class Sessions {
     const what = `session Lease ${name}`;
     const source = { api: this.#api, deps: this.#deps };
     const retryPolicy = new RetryPolicy(source, name, { what, key: SESSION_KEY });
+    const { ttl, margin, renewEvery } = sessionTimes(about.ttl, about.renewEvery);
+    const timing = { renewEveryMs: renewEvery, validForMs: ttl - margin };
     for (;;) {
-      const lease = newSessionLease({ ...about, principal: principal?.value });
+      const lease = withTiming(newSessionLease({ ...about, principal: principal?.value }), timing);
       const confirmed = await this.#createOnce(lease);
       if (confirmed.kind === 'done') {
         if (isSessionRevoked(confirmed.body)) {
@@ -238,15 +250,16 @@ export class Sessions {
 
   #begin(suffix: string, lease: Lease, sentAt: number, retryPolicy: RetryPolicy): Session {
     retryPolicy.reset();
-    const { clock, observe } = this.#deps;
-    const deps = { api: retryPolicy.heartbeatApi(), clock, observe, announcer: this.#announcer };
+    const { renewEvery } = this.#options;
+    const api = retryPolicy.heartbeatApi();
+    const deps = { ...this.#deps, api, announcer: this.#announcer, renewEvery };
     const session = new Session(deps, suffix, lease, sentAt);
     this.#announcer.sessionBegan(session);
     this.#all.add(session);
     this.#current = session;
     session.start();
     if (this.#isWatched) this.#watch(session);
-    observe({ type: 'session-started', session: session.name, ttlSeconds: session.ttl });
+    deps.observe({ type: 'session-started', session: session.name, ttlSeconds: session.ttl });
     void this.#retireWhenIdle(session);
     return session;
   }
@@ -257,7 +270,7 @@ export class Sessions {
     const view = new LeaseView(this.#api, session.name, this.#deps);
     view.subscribe(() => {
       const state = view.state();
-      if (state && (!state.lease || isSessionRevoked(state.lease))) void session.checkNow();
+      if (state && (!state.lease || isSessionRevoked(state.lease))) session.checkNow();
     });
     view.startWatch();
     this.#views.set(session, view);
@@ -314,12 +327,8 @@ export class Sessions {
    * Lease one TTL later.
    */
   async #remove(session: Session): Promise<void> {
-    // Wait only briefly for a renewal in flight. The deletion or revocation below uses compare-and-swap, so it is safe
-    // even if the renewal is still pending.
-    const late = new AbortController();
-    const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => late.abort());
-    await unlessAborted(session.end(), late.signal);
-    cancel();
+    // The deletion or revocation below uses compare-and-swap, so it is safe even if a renewal is still pending.
+    await session.end();
     const left = await this.#removeOrRevoke(session, session.lease);
     const deleted = left === undefined;
     // If someone else deleted the session, locks may still refer to the session. So do not report the session's end to
@@ -381,11 +390,14 @@ export class Sessions {
       tries += 1;
       if (tries > MAX_TRIES) return { result: found };
       if (session.settled || (isOld && isSessionRevoked(found))) {
-        return { write: () => api.remove(found, LIMITS), done: () => undefined };
+        return { write: () => api.remove(found, WRITE_LIMITS), done: () => undefined };
       }
       if (isSessionRevoked(found)) return { result: found };
       const revoked = asRevoked(found, microTime(clock.wall()));
-      return { write: () => api.replace(revoked, LIMITS), done: (response) => response as Lease };
+      return {
+        write: () => api.replace(revoked, WRITE_LIMITS),
+        done: (response) => response as Lease,
+      };
     }).catch(() => left);
   }
 }

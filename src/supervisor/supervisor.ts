@@ -1,5 +1,5 @@
 import { LeaseholdError, textOf } from '../util/errors.ts';
-import { leaseApi } from '../kube/lease/lease-api.ts';
+import { WRITE_TIMEOUT_MS, leaseApi } from '../kube/lease/lease-api.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import type { AnnouncedProcess } from '../client/announcement.ts';
 import type { CasContext } from '../kube/lease/compare-and-swap.ts';
@@ -14,8 +14,7 @@ const MAX_RECLAIM_MS = 60_000;
 /** The default lease duration of an election. */
 const TERM_MS = 15_000;
 const SHUTDOWN_TIMEOUT_MS = 5_000;
-/** The request timeout. It is short, to leave time for a retry on a new connection if the current one is dead. */
-const REQUEST_DEADLINE_MS = 2_000;
+const WARM_UP_TIMEOUT_MS = 2_000;
 
 const REMEDY =
   "make the application the direct child: start it as 'leasehold run -- node app.js' instead of through npm, or use 'exec node app.js' in a script";
@@ -173,7 +172,7 @@ export class Supervisor {
         `the command used the API server ${process.server}, but leasehold run is configured for ${access.server}; give both the same kubeconfig`,
       );
     }
-    const api = leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS);
+    const api = leaseApi(transport, process.namespace, WRITE_TIMEOUT_MS);
     return { api, clock, timeoutMs: MAX_RECLAIM_MS };
   }
 
@@ -181,7 +180,7 @@ export class Supervisor {
   async #warmUp(process: AnnouncedProcess): Promise<void> {
     try {
       const { transport } = await this.#clusterOf(process);
-      const version = { method: 'GET', path: '/version', deadline: REQUEST_DEADLINE_MS } as const;
+      const version = { method: 'GET', path: '/version', deadline: WARM_UP_TIMEOUT_MS } as const;
       await Promise.all([
         transport.request(version),
         transport.request({ ...version, lane: 'heartbeats' }),

@@ -97,7 +97,13 @@ export type LeaseholdEvent =
   | { type: 'queue-full'; lock: string; waiting: number }
   | { type: 'unreadable'; lease: string; detail: string }
   /** An API request for this Lease has failed. `lease` is empty if the failure occurred during `connect()`. */
-  | { type: 'api-trouble'; lease: string; error: string }
+  | {
+      type: 'api-trouble';
+      lease: string;
+      error: string;
+      /** Set if admission control or RBAC rejects an election, job or shard set, which keeps retrying. */
+      isRejection?: true;
+    }
   /**
    * The API server has sent a warning, for example from the guard's admission policies in warning mode. Each distinct
    * text is emitted only once.
@@ -177,3 +183,11 @@ interface RunEnd {
  * A callback that receives all events. If the callback throws or rejects, the error is logged and has no other effect.
  */
 export type Observer = (event: LeaseholdEvent) => void;
+
+/** One successful renewal of a session or term. */
+export interface Renewal {
+  readonly kind: 'session' | 'term';
+  readonly latencyMs: number;
+}
+
+export type RenewalObserver = (renewal: Renewal) => void;

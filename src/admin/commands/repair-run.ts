@@ -5,7 +5,7 @@ import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { writeEvent, type Notice } from '../../kube/kubernetes-events.ts';
-import { leaseApi } from '../../kube/lease/lease-api.ts';
+import { WRITE_TIMEOUT_MS, leaseApi } from '../../kube/lease/lease-api.ts';
 import { listAllLeases } from '../../kube/lease/lease-list.ts';
 import { userName } from '../../kube/access-review.ts';
 import { lacksPermission } from '../../kube/rejection.ts';
@@ -23,7 +23,6 @@ import { printMessage } from '../../cli-runtime/stderr.ts';
 import { wrapped } from '../../cli-runtime/output/wrapped.ts';
 import type { RepairFlags } from './options.ts';
 
-const DEADLINE_MS = 5_000;
 /** The output width, chosen to fit into an 80-column terminal. */
 const COLUMNS = 79;
 
@@ -44,7 +43,7 @@ export class RepairRun {
     const { transport, namespace, clock } = cluster;
     this.cluster = cluster;
     this.namespace = namespace;
-    this.casContext = { api: leaseApi(transport, namespace, DEADLINE_MS), clock };
+    this.casContext = { api: leaseApi(transport, namespace, WRITE_TIMEOUT_MS), clock };
     this.list = async () => (await listAllLeases(transport, namespace)).leases;
     this.#flags = flags;
   }

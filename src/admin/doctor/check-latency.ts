@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Cluster } from '../../kube/cluster.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
-import { MARGIN } from '../../protocol/validity.ts';
+import { MARGIN, renewalInterval } from '../../protocol/validity.ts';
 import { leaseApi, type LeaseApi } from '../../kube/lease/lease-api.ts';
 import { isMissing, type Outcome } from '../../kube/outcome.ts';
 import { lacksPermission } from '../../kube/rejection.ts';
@@ -84,8 +84,9 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
  * @param ttl - milliseconds
  */
 export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
-  const renewEvery = ttl / 3;
-  const retryEvery = ttl / 15;
+  const renewEvery = renewalInterval(ttl);
+  // Retries become more frequent as the end of validity comes closer.
+  const retryEvery = Math.min(ttl / 15, 500);
   // Compute the longest API server outage that a lock survives. In the worst case, the outage starts just before a
   // renewal and ends just after a failed retry. So subtract one renewal interval and one retry interval.
   const left = ttl * (1 - MARGIN) - renewEvery - retryEvery - 2 * (latency?.p99 ?? 0);
@@ -114,8 +115,8 @@ export function latencyOf(times: readonly number[]): Latency {
 }
 
 /**
- * Rates the latency against the TTL. A session is renewed every third of the TTL, and several retries of a renewal must
- * fit into that interval.
+ * Rates the latency against the TTL. A session is lost if a renewal takes 40 % of the TTL, and peaks of latency are far
+ * higher than what a short sample shows.
  */
 export function rateLatency(check: string, what: string, latency: Latency, ttl: number): Finding {
   const { median, p99 } = latency;
@@ -123,7 +124,7 @@ export function rateLatency(check: string, what: string, latency: Latency, ttl: 
   const data = { medianMilliseconds: median, p99Milliseconds: p99 };
   const base = { check, message, data };
   if (p99 < ttl / 30) return { ...base, level: 'good' };
-  const remedy = `renewals every ${seconds(ttl / 3)} are at risk with this API server latency: check its load (API priority and fairness, etcd's disks) and the network, or use a longer ttl`;
+  const remedy = `renewals every ${seconds(renewalInterval(ttl))} are at risk with this API server latency: check its load (API priority and fairness, etcd's disks) and the network, or use a longer ttl`;
   return { ...base, level: p99 < ttl / 6 ? 'warning' : 'bad', remedy };
 }
 

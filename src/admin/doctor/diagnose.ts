@@ -38,6 +38,7 @@ import {
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
 import { checkDeadlocks, checkStuck } from './check-stuck.ts';
+import { checkElections } from './check-elections.ts';
 
 export interface DoctorFlags extends ClusterFlags {
   readonly ttl: string;
@@ -156,7 +157,7 @@ async function checkAllLeases(
       const pods = checkPodLocks(name, one, operator, evidence);
       const isUnused = pods.length === 0 && one.facts.every(({ kind }) => kind === 'other');
       if (isAllNamespaces && isUnused) continue;
-      const leases = checkLeases(one);
+      const leases = [...checkLeases(one), ...checkElections(one)];
       const restarted = await restartedSessions(
         transport,
         blockingSessions(one).slice(0, MAX_PODS),

@@ -50,8 +50,8 @@ export function leftBehind(lock: ObservedLock, now: number): LockProblem | undef
   const isEmpty = [holders, queue, unreadableHolders, unreadableQueue].every(
     ({ length }) => length === 0,
   );
-  if (!isEmpty || lock.resized || lock.beyondQueue > 0 || now - movedAt <= REACTION_MS)
-    return undefined;
+  const isKept = lock.resized !== undefined || lock.hasFinalizers;
+  if (!isEmpty || isKept || lock.beyondQueue > 0 || now - movedAt <= REACTION_MS) return undefined;
   const account = `system:serviceaccount:${namespace}:NAME`;
   return {
     kind: 'left-behind',

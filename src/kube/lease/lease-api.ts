@@ -1,12 +1,13 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { PatchOperation } from '../../protocol/handover-patch.ts';
-import type { Lane } from '../transport/sockets.ts';
+import { quotaAwareCreate } from './quota-aware-create.ts';
 import { asLease } from './lease-shape.ts';
 import type { Done, LeaseOutcome, Outcome } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
 import type { KubeRequest, Requests } from '../transport/transport.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
+import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
 
 export interface LeasePatch {
   metadata: {
@@ -18,11 +19,26 @@ export interface LeasePatch {
   spec?: Record<string, string | number | null>;
 }
 
-export interface RequestLimits {
-  /** The request timeout, in milliseconds. */
-  readonly deadline?: number;
-  readonly signal?: AbortSignal | undefined;
-  readonly lane?: Lane;
+/** With a shorter timeout, many writes to a slow API server would have an unknown outcome. */
+const MIN_TIMEOUT_MS = 2_000;
+/** The API server gives up on a write after 34 s. A longer timeout would only keep a dead connection. */
+export const MAX_TIMEOUT_MS = 35_000;
+
+/**
+ * Returns the request timeout of a client, in milliseconds. A session is lost if two writes in a row take 80 % of its
+ * TTL. So half of the TTL fails no request of a server that is fast enough to hold a lock.
+ */
+export function requestTimeout(ttlMs: number): number {
+  return Math.max(MIN_TIMEOUT_MS, Math.min(ttlMs / 2, MAX_TIMEOUT_MS));
+}
+
+/** The timeout of a write that has no TTL to go by: whatever can be held by default can also be released and repaired. */
+export const WRITE_TIMEOUT_MS = requestTimeout(DEFAULT_TTL_SECONDS * 1_000);
+
+export interface RequestLimits extends Pick<
+  KubeRequest,
+  'deadline' | 'signal' | 'lane' | 'isHedge' | 'isRetriedByCaller'
+> {
   /**
    * The manager to record in `managedFields`. A process that writes another process's Lease uses a separate field
    * manager. Such a write therefore does not change the holder's `managedFields` timestamp, which shows the holder's
@@ -102,6 +118,8 @@ export function leaseApi(
     return outcome.kind === 'done' ? validateResponse(outcome, name, method === 'DELETE') : outcome;
   };
   const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
+  const create: LeaseApi['create'] = (lease, limits) =>
+    send(lease.metadata.name, { method: 'POST', body: forWrite(lease) }, limits);
 
   return {
     namespace,
@@ -109,8 +127,7 @@ export function leaseApi(
     get,
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),
-    create: (lease, limits) =>
-      send(lease.metadata.name, { method: 'POST', body: forWrite(lease) }, limits),
+    create: quotaAwareCreate({ create, get }),
     replace: (lease, limits) => {
       assertConditions(lease);
       return send(lease.metadata.name, { method: 'PUT', body: forWrite(lease) }, limits);

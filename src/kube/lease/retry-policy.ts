@@ -5,7 +5,7 @@ import type { Deps } from '../../util/deps.ts';
 import type { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
-import { isConflict, isMissing, type Failure, type Outcome } from '../outcome.ts';
+import { isConflict, isMissing, noResponse, type Failure, type Outcome } from '../outcome.ts';
 import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
@@ -166,6 +166,9 @@ export class RetryPolicy {
   heartbeatApi(): LeaseApi {
     const { api } = this.#source;
     const replace: LeaseApi['replace'] = async (lease, limits) => {
+      // The earlier request stays open, so it has not failed yet.
+      if (limits?.isHedge)
+        this.#checkBackground(noResponse(new Error('a renewal is overdue')), 'renew');
       const outcome = await api.replace(lease, limits);
       if (!limits?.signal?.aborted) this.#checkBackground(outcome, 'renew');
       return outcome;

@@ -1,4 +1,4 @@
-import type { Agent, ClientRequest } from 'node:http';
+import type { Agent, ClientRequest, RequestOptions } from 'node:http';
 import { asError, LeaseholdError } from '../../util/errors.ts';
 import { isIP } from 'node:net';
 import { builtins } from '../../util/builtins.ts';
@@ -27,6 +27,7 @@ export class Endpoint {
   readonly #prefix: string;
   /** The headers of the last request, reused until the credentials change. */
   #headers: RequestHeaders = {};
+  #isAgentReplaced = false;
 
   constructor(access: ClusterAccess, clock: Clock) {
     const url = new URL(access.server);
@@ -82,7 +83,26 @@ export class Endpoint {
 
   call(method: string, path: string, headers: RequestHeaders, agent: Agent): ClientRequest {
     const options = { ...this.address, agent, method, path, headers };
-    return this.secure ? builtins.https.request(options) : builtins.http.request(options);
+    const call = this.#request(options);
+    // Behind a load balancer, the next connection may reach a healthy replica of the API server.
+    return call.once('response', ({ statusCode = 0 }) => {
+      if (statusCode >= 500) call.shouldKeepAlive = false;
+    });
+  }
+
+  /**
+   * Prefers `https.request`, which tracing instruments. But packages such as `global-agent` patch that function to
+   * replace the agent, and with it the cluster's certificates and proxy. Those are bypassed.
+   */
+  #request(options: RequestOptions): ClientRequest {
+    if (!this.#isAgentReplaced) {
+      const call = (this.secure ? builtins.https : builtins.http).request(options);
+      if (Reflect.get(call, 'agent') === options.agent) return call;
+      this.#isAgentReplaced = true;
+      call.on('error', () => undefined).destroy();
+    }
+    const protocol = this.secure ? 'https:' : 'http:';
+    return new builtins.http.ClientRequest({ ...options, protocol });
   }
 
   /** Returns the headers synchronously if the credentials are available, as they are in a Pod. */

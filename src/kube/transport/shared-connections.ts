@@ -25,6 +25,8 @@ interface Connection {
   readonly tls: ClusterAccess['tls'];
   /** Whether the server has sent its HTTP/2 SETTINGS frame, which contains the stream limit. */
   isReady: boolean;
+  /** Whether a request on this connection got a server error. */
+  isFailing?: true;
   streams: number;
 }
 
@@ -58,6 +60,10 @@ export class SharedConnections {
         { ':method': 'GET', ':path': path, ...headers },
         { endStream: true },
       );
+      // Open later watches on a new connection, which may reach a healthy replica. Running streams continue.
+      stream.once('response', ({ ':status': status = 0 }) => {
+        if (status >= 500) connection.isFailing = true;
+      });
       stream.once('close', () => {
         connection.streams -= 1;
       });
@@ -183,7 +189,7 @@ export class SharedConnections {
   }
 }
 
-function hasRoom({ session, isReady, streams }: Connection): boolean {
-  if (!isReady || session.closed || session.destroyed) return false;
+function hasRoom({ session, isReady, isFailing, streams }: Connection): boolean {
+  if (!isReady || isFailing || session.closed || session.destroyed) return false;
   return streams < (session.remoteSettings.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
 }

@@ -44,7 +44,8 @@ export type Lane = 'requests' | 'heartbeats' | 'watches';
 
 export const MAX_SOCKETS: Record<Lane, number> = {
   requests: 16,
-  heartbeats: 4,
+  // On a slow API server, each election and session has a renewal in flight all the time, and may hedge it.
+  heartbeats: 256,
   watches: Number.POSITIVE_INFINITY,
 };
 

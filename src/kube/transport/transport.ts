@@ -8,6 +8,7 @@ import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
 import { RequestSemaphore } from './request-semaphore.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
+import { withCommonMetadata, type CommonMetadata } from '../common-metadata.ts';
 
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -19,6 +20,10 @@ export interface KubeRequest {
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
   readonly lane?: Lane;
+  /** Whether an earlier request for the same purpose has no response yet. This one then opens a new connection. */
+  readonly isHedge?: boolean;
+  /** Whether to return a 429 at once, instead of waiting for `Retry-After` and sending the request again. */
+  readonly isRetriedByCaller?: boolean;
 }
 
 export interface Requests {
@@ -53,6 +58,8 @@ const MIN_REMAINING_MS = 1_000;
 export class Transport implements Requests {
   /** Called for each warning from the API server, including duplicates. */
   onWarning: (text: string) => void = () => undefined;
+  /** Added to every object that a request creates. */
+  readonly metadata: CommonMetadata | undefined;
   readonly #clock: Clock;
   readonly #limit: number | undefined;
   readonly #sockets: Sockets;
@@ -61,7 +68,8 @@ export class Transport implements Requests {
   readonly #watches: WatchConnections;
 
   /** @param limit - an upper bound on the timeout of every request, in milliseconds */
-  constructor(access: ClusterAccess, clock: Clock, limit?: number) {
+  constructor(access: ClusterAccess, clock: Clock, limit?: number, metadata?: CommonMetadata) {
+    this.metadata = metadata;
     this.#clock = clock;
     this.#limit = limit;
     this.#sockets = new Sockets(access, clock);
@@ -94,7 +102,7 @@ export class Transport implements Requests {
         refusedCredentials = true;
         continue;
       }
-      if (outcome.kind === 'refused' && outcome.status === 429) {
+      if (outcome.kind === 'refused' && outcome.status === 429 && !request.isRetriedByCaller) {
         const wait = outcome.retryAfter ?? 1_000;
         if (this.#clock.now() + wait >= deadline || request.signal?.aborted) return outcome;
         await pause(this.#clock, wait, request.signal);
@@ -167,6 +175,7 @@ export class Transport implements Requests {
     if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
     const { promise, resolve } = Promise.withResolvers<HttpResponse | Unknown>();
     const lane = request.lane ?? 'requests';
+    if (request.isHedge) this.#sockets.dropIdle(lane);
     let cancel: Cancel;
     try {
       cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);
@@ -189,20 +198,24 @@ export class Transport implements Requests {
       if (isStaleSocket(response)) this.#sockets.dropIdle(lane);
       return response;
     }
+    // The idle connections may lead to the same failing replica of the API server.
+    if (response.status >= 500) this.#sockets.dropIdle(lane);
     this.#endpoint.onStatus(response.status);
     this.#reportWarnings(response.headers);
     return parseResponse(response.status, response.headers, response.bytes);
   }
 
   #render(request: KubeRequest, headers: RequestHeaders, left: number): HttpRequest {
-    const { method, query, body, contentType = 'application/json' } = request;
+    const { method, path, query, contentType = 'application/json' } = request;
+    const metadata = method === 'POST' ? this.metadata : undefined;
+    const body = metadata ? withCommonMetadata(metadata, path, request.body) : request.body;
     // Pass the remaining time as the server-side timeout. The server then gives up no later than the client, which
     // leaves fewer writes with an unknown outcome.
     const timeout = `timeout=${String(Math.max(1, Math.ceil(left)))}ms`;
     const queryString = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
     return {
       method,
-      path: this.#endpoint.path(request.path, queryString),
+      path: this.#endpoint.path(path, queryString),
       headers,
       contentType,
       body: body === undefined ? undefined : JSON.stringify(body),

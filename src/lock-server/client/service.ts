@@ -52,7 +52,9 @@ const SESSION_TTL = 900;
  * connections. Lock servers use the session only to authenticate the client, and to detect a revocation.
  */
 export function withLongTtl(options: SessionOptions): SessionOptions {
-  return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), isWatched: true };
+  // Three renewals per TTL are enough to outlast the outage that the application's own TTL promises.
+  const renewEvery = options.ttl <= SESSION_TTL / 2 ? (SESSION_TTL * 1_000) / 3 : undefined;
+  return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), renewEvery, isWatched: true };
 }
 
 export interface ServiceContext {

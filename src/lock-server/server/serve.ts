@@ -20,6 +20,7 @@ import type { Endpoint, Listening, Network } from './network.ts';
 import { handleQuery } from './queries.ts';
 import { secretHash } from './secret.ts';
 import { beginTerm, createService, type TermContext } from './partition-term.ts';
+import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 
 /**
  * The clients' TTL as a multiple of the servers' TTL. The clients' TTL is longer, so that clients keep their locks even
@@ -132,7 +133,9 @@ export async function serve(
   let listening: Listening | undefined;
   try {
     listening = await network.listen(host.accept);
-    await createService(context, name, ttl, signal);
+    await retryRejections(deps, names.service, signal, () =>
+      createService(context, name, ttl, signal),
+    );
     const { address, key } = listening;
     onReady(host, listening);
     const endpoints = new Endpoints(name, deps);

@@ -20,6 +20,8 @@ import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../ku
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
+import { withTiming } from '../../protocol/renewal-timing.ts';
+import { MAX_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 
 /**
  * How often a candidate reads the Lease, in addition to watching it. The reads also keep a connection open. A failover
@@ -43,7 +45,7 @@ export interface WonLease {
 
 /**
  * Waits until the Lease can be taken, and takes it. The Lease can be taken when it is free or missing, or when this
- * process has seen no renewal for the lease duration, measured on its own clock.
+ * process has seen no renewal for the lease duration, measured on its own clock. See also `DeletedTerm`.
  *
  * Each write that tries to take the Lease has a unique `acquireTime`. This lets the campaign recognize a write that the
  * API server stored although the response was lost.
@@ -86,7 +88,12 @@ export class Campaign {
    */
   async run(): Promise<WonLease> {
     const signal = this.#signal;
-    const unsubscribe = this.#view.subscribe(this.#wakeup.wake);
+    const unsubscribe = this.#view.subscribe(() => {
+      // Record every state, because the Lease may be taken and deleted while a round awaits a response.
+      const state = this.#view.state();
+      if (state) this.#candidate.deletedTerm.endsAt(state.lease, this.#now);
+      this.#wakeup.wake();
+    });
     const unfollow = this.#candidate.subscribe(this.#wakeup.wake);
     signal.addEventListener('abort', this.#wakeup.wake);
     this.#view.startWatch();
@@ -122,6 +129,7 @@ export class Campaign {
       checkElection(lease);
       this.#candidate.compareDuration(lease);
     }
+    const deletedTermEndsAt = this.#candidate.deletedTerm.endsAt(lease, this.#now);
     const own = this.#recognizeWin(lease);
     if (own) return own;
     const hasLeader = lease !== undefined && !isFree(lease);
@@ -130,7 +138,7 @@ export class Campaign {
         ? this.#expiresAt(lease)
         : this.#mayTakeFreeLeaseAt(lease)
       : 0;
-    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
+    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt, deletedTermEndsAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
     // The candidate is only waiting and has no write to retry. Reset the backoff here, because a successful read does
     // not reset it.
@@ -214,6 +222,7 @@ export class Campaign {
 
   #takenLease(lease: Lease | undefined, acquireTime: string): Lease {
     const { identity, leaseSeconds, leaderLabel, priority } = this.#candidate.settings;
+    const { retryPeriod: renewEveryMs, renewDeadline: validForMs } = this.#candidate.settings;
     const { api, name, principal, container, pod } = this.#candidate.context;
     const isRenamed = name.lease !== name.original;
     const created = {
@@ -225,7 +234,8 @@ export class Campaign {
       spec: createdSpec(identity, leaseSeconds, acquireTime),
     };
     const taken = lease ? takenOver(lease, identity, leaseSeconds, acquireTime) : created;
-    const labelled = leaderLabel ? withLeaderLabel(taken) : taken;
+    const timed = withTiming(taken, { renewEveryMs, validForMs });
+    const labelled = leaderLabel ? withLeaderLabel(timed) : timed;
     const located = withLeaderPod(withContainer(labelled, container), pod);
     return withPrincipal(withPublished(located, { value: this.#value, priority }), principal.value);
   }
@@ -294,7 +304,7 @@ export class Campaign {
    * although it has taken the Lease. The other half gives the candidate time to read the Lease and start leading.
    */
   #requestOptions(deadline = this.#candidate.settings.renewDeadline / 2) {
-    return { lane: 'heartbeats', deadline } as const;
+    return { lane: 'heartbeats', deadline: Math.min(deadline, MAX_TIMEOUT_MS) } as const;
   }
 
   #sleepUntil(moment: number): Promise<void> {

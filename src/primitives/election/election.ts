@@ -17,6 +17,7 @@ import {
 } from './options.ts';
 import { LocalCandidate, type ElectionContext } from './local-candidate.ts';
 import { Term, type Leadership } from './term.ts';
+import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 
 /**
  * Leader election on a plain Lease, in the format of client-go. Candidates in Go, Java, Python and .NET can take part.
@@ -74,11 +75,17 @@ export class Election {
     return this.#term?.valid ? this.#term : undefined;
   }
 
+  /** @internal Whether this candidate leads, or is still releasing its term. */
+  get hasTerm(): boolean {
+    return this.#term !== undefined && (this.#term.valid || this.#term.isReleasing);
+  }
+
   /**
    * Runs `work` in each term that this process wins. If `work` returns or throws during a term, the call resolves or
    * rejects accordingly. If `signal` aborts or the client closes, the call resolves after `work` has ended.
    *
-   * `work` must stop when its `signal` aborts. The next campaign waits for `work`, and ignores any error from it.
+   * `work` must stop when its `signal` aborts. The next campaign waits for `work`, and ignores any error from it. If a
+   * webhook, policy or quota rejects a write, the campaign reports that and retries.
    *
    * @example
    * ```ts
@@ -104,13 +111,19 @@ export class Election {
   }
 
   /**
-   * Waits until this process leads. Retries while the API server cannot be reached.
+   * Waits until this process leads. Retries while the API server cannot be reached, but fails if it rejects a write.
    *
    * @throws LeaseholdError `ABORTED`, `NAMESPACE_TERMINATING`, or as {@link Election.run}
    */
   async acquire(options: StandOptions = {}): Promise<Leadership> {
     checkValue(options.value);
     return this.#acquire(options);
+  }
+
+  /** @internal Like {@link Election.acquire}, for callers that campaign for ever, as {@link Election.run} does. */
+  async acquireDespiteRejections(options: StandOptions): Promise<Leadership> {
+    checkValue(options.value);
+    return this.#acquireDespiteRejections(options);
   }
 
   /**
@@ -182,7 +195,7 @@ export class Election {
     while (!isAborted(signal)) {
       let term: Term;
       try {
-        term = await this.#acquire(options);
+        term = await this.#acquireDespiteRejections(options);
       } catch (error) {
         if (isLeaseholdError(error, 'ABORTED') || this.#closing.signal.aborted) return;
         throw error;
@@ -215,6 +228,16 @@ export class Election {
     } finally {
       finished.resolve();
     }
+  }
+
+  async #acquireDespiteRejections(options: StandOptions): Promise<Term> {
+    const { deps, name } = this.#context;
+    const { signal, unlink } = linked([options.signal, this.#closing.signal]);
+    const acquire = (): Promise<Term> => this.#acquire(options);
+    const term = await retryRejections(deps, name.lease, signal, acquire).finally(unlink);
+    if (term) return term;
+    this.#checkOpen();
+    throw new LeaseholdError('ABORTED', 'the campaign was aborted', { cause: signal.reason });
   }
 
   async #acquire(options: StandOptions): Promise<Term> {
@@ -274,6 +297,7 @@ export class Election {
     const term = new Term(this.#candidate, won, this.#candidate.retain());
     this.#term = term;
     this.#observation.ownTerm = term.lease;
+    this.#candidate.deletedTerm.onOwnTerm();
     term.start();
     this.#resignIfUnhealthy();
     return term;

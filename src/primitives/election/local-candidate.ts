@@ -12,6 +12,7 @@ import type { Principal } from '../../kube/principal.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { ElectionSettings } from './options.ts';
 import { Preemption } from './preemption.ts';
+import { DeletedTerm } from './deleted-term.ts';
 
 /**
  * Keeps a candidate in the candidate list of its election until `signal` aborts. Resolves when the entry is removed or
@@ -49,6 +50,7 @@ export class LocalCandidate {
   /** When this process became a candidate, on the monotonic clock. */
   readonly since: number;
   readonly preemption: Preemption | undefined;
+  readonly deletedTerm: DeletedTerm;
   /** Why this process is unhealthy; undefined if it is healthy, or not checked yet. */
   healthProblem: string | undefined;
   readonly #listeners = new Set<() => void>();
@@ -72,6 +74,7 @@ export class LocalCandidate {
     this.context = context;
     this.settings = settings;
     this.since = context.deps.clock.now();
+    this.deletedTerm = new DeletedTerm(settings);
     this.preemption =
       priority === undefined ? undefined : new Preemption(context, settings, priority);
   }

@@ -1,8 +1,15 @@
 import { milliseconds, ttlSeconds, type Duration } from '../../util/duration.ts';
 import { LeaseholdError, invalid } from '../../util/errors.ts';
+import { DEFAULT_TTL_SECONDS, MARGIN } from '../../protocol/validity.ts';
 
 /** The options of a candidate. The defaults are those of client-go and controller-runtime. */
 export interface ElectionOptions {
+  /**
+   * Sets `leaseDuration`, `renewDeadline` and `retryPeriod` together. With a minute or more, a leader outlasts an outage
+   * of the API server of 70 % of it. Whole seconds, from 2 s to an hour; 15 s gives the defaults. Use the same in all
+   * programs.
+   */
+  readonly ttl?: Duration;
   /**
    * Other candidates take over from a leader that has not renewed for this long. Whole seconds, from 2 s to an hour;
    * the default is 15 s. Use the same in all programs.
@@ -64,6 +71,8 @@ export interface StandOptions extends CampaignOptions {
 export interface ElectionSettings {
   readonly identity: string;
   readonly leaderLabel: boolean;
+  /** The option from which the next four times follow, if it was given. */
+  readonly ttl: number | undefined;
   readonly leaseSeconds: number;
   readonly leaseDuration: number;
   readonly renewDeadline: number;
@@ -91,7 +100,7 @@ export function electionSettings(
   options: ElectionOptions,
   defaultIdentity: string,
 ): ElectionSettings {
-  const times = timesOf(options);
+  const times = electionTimes(options);
   const policy = policyOf(options, times.leaseDuration);
   const { identity = defaultIdentity, leaderLabel = false } = options;
   if (identity === '')
@@ -101,11 +110,38 @@ export function electionSettings(
   return { identity, leaderLabel, ...times, ...policy };
 }
 
-function timesOf(options: ElectionOptions) {
-  const leaseSeconds = ttlSeconds(options.leaseDuration ?? '15s', 'leaseDuration');
+/** The options that `ttl` replaces. */
+const TIMES = ['leaseDuration', 'renewDeadline', 'retryPeriod'] as const;
+/** The default `leaseDuration` minus the default `renewDeadline`: the time that work has to stop. */
+const DEFAULT_MARGIN_MS = 5_000;
+const DEFAULT_RETRY_PERIOD_MS = 2_000;
+
+/** Scales the defaults down for a short TTL. A long TTL has the margin of a session, and renews as often as the default. */
+function timesOfTtl(ttl: Duration): Record<(typeof TIMES)[number], number> {
+  const leaseDuration = ttlSeconds(ttl, 'ttl') * 1_000;
+  const scale = Math.min(1, leaseDuration / (DEFAULT_TTL_SECONDS * 1_000));
+  const margin = Math.max(leaseDuration * MARGIN, Math.ceil(DEFAULT_MARGIN_MS * scale));
+  const retryPeriod = Math.floor(DEFAULT_RETRY_PERIOD_MS * scale);
+  return { leaseDuration, renewDeadline: leaseDuration - margin, retryPeriod };
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT`, or `UNSAFE_CONFIGURATION` with the inequality that does not hold */
+export function electionTimes(options: Pick<ElectionOptions, 'ttl' | (typeof TIMES)[number]>) {
+  const given = TIMES.filter((name) => options[name] !== undefined);
+  if (options.ttl !== undefined && given.length > 0) {
+    throw invalid(
+      `ttl sets all three times of an election: remove ttl, or remove ${given.join(' and ')}`,
+    );
+  }
+  const derived = timesOfTtl(options.ttl ?? DEFAULT_TTL_SECONDS * 1_000);
+  const ttl = options.ttl === undefined ? undefined : derived.leaseDuration;
+  const leaseSeconds = ttlSeconds(options.leaseDuration ?? derived.leaseDuration, 'leaseDuration');
   const leaseDuration = leaseSeconds * 1_000;
-  const renewDeadline = milliseconds(options.renewDeadline ?? '10s', 'renewDeadline');
-  const retryPeriod = milliseconds(options.retryPeriod ?? '2s', 'retryPeriod');
+  const renewDeadline = milliseconds(
+    options.renewDeadline ?? derived.renewDeadline,
+    'renewDeadline',
+  );
+  const retryPeriod = milliseconds(options.retryPeriod ?? derived.retryPeriod, 'retryPeriod');
   const unsafe = (inequality: string, why: string): LeaseholdError =>
     new LeaseholdError(
       'UNSAFE_CONFIGURATION',
@@ -124,7 +160,7 @@ function timesOf(options: ElectionOptions) {
     );
   }
   if (retryPeriod < 1) throw unsafe('retryPeriod >= 1 ms', 'the leader would renew in a busy loop');
-  return { leaseSeconds, leaseDuration, renewDeadline, retryPeriod };
+  return { ttl, leaseSeconds, leaseDuration, renewDeadline, retryPeriod };
 }
 
 function policyOf(options: ElectionOptions, leaseDuration: number) {

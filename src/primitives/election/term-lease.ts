@@ -13,7 +13,7 @@ import type { TermEnding } from '../../protocol/last-term.ts';
 import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
-import type { LeaseApi } from '../../kube/lease/lease-api.ts';
+import { MAX_TIMEOUT_MS, type LeaseApi, type RequestLimits } from '../../kube/lease/lease-api.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { KeepAlive, type Loss } from '../../session/keep-alive.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -24,6 +24,9 @@ interface TermLeaseOwner {
   onRequest(request: ResignRequest): void;
   onLost(loss: Loss): void;
 }
+
+/** Undefined if the Lease could not be released, and so has to expire. */
+type ReleaseOutcome = 'released' | 'deleted' | undefined;
 
 /** A published value that the API server has not stored yet. */
 interface Publication extends PromiseWithResolvers<void> {
@@ -68,10 +71,11 @@ export class TermLease {
     };
     this.#keepAlive = new KeepAlive(
       {
+        ...context.deps,
         api: this.#withSendTimes(new RetryPolicy(context, context.name.lease).heartbeatApi()),
-        clock,
         times,
         owner: {
+          kind: 'term',
           isMine: (read) => this.#isMine(read) && !read.spec?.strategy,
           renewal: (read, renewTime) => {
             const request = resignRequest(read);
@@ -120,7 +124,7 @@ export class TermLease {
     const stored: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#published = { ...this.#published, value };
     this.#publications.push({ value, ...stored });
-    void this.#keepAlive.renewNow();
+    this.#keepAlive.renewNow();
     await stored.promise;
   }
 
@@ -148,31 +152,59 @@ export class TermLease {
     // leader that resigns must not have that advantage, even if releasing the Lease fails.
     this.#writes.clear();
     await this.#keepAlive.end();
-    const { retryPeriod } = this.#candidate.settings;
-    const casContext = {
-      api: { ...api, get: (lease: string) => api.get(lease, this.#keepAlive.limits()) },
-      clock,
-      timeoutMs: retryPeriod / 4,
+    const { retryPeriod, leaseDuration, renewDeadline } = this.#candidate.settings;
+    const { validUntil } = this.#keepAlive;
+    const done = new AbortController();
+    const limits = (isHedge: boolean): RequestLimits => {
+      // A release is useful until the Lease expires for the other candidates.
+      const left = validUntil + leaseDuration - renewDeadline - clock.now();
+      const deadline = Math.min(left, renewDeadline / 2, MAX_TIMEOUT_MS);
+      return {
+        deadline,
+        signal: done.signal,
+        lane: 'heartbeats',
+        isHedge,
+        isRetriedByCaller: true,
+      };
     };
-    const tryRelease = (known?: { readonly lease: Lease }) =>
-      compareAndSwap(casContext, name.lease, known, (lease) => {
-        if (!lease) return { result: 'deleted' };
-        // The Lease no longer belongs to this term. Either an earlier try released the Lease, or another candidate has
-        // taken it.
-        if (!this.#isMine(lease)) return { result: 'released' };
-        const ending = this.#endReason(lease, candidacyMs !== undefined);
-        const free = released(lease, microTime(clock.wall()), ending, transferTo);
-        const next = candidacyMs === undefined ? free : withCandidacyAge(free, candidacyMs);
-        return { write: () => api.replace(next, this.#keepAlive.limits()), done: () => 'released' };
-      }).catch(() => 'expires');
-    let outcome = await tryRelease({ lease: this.#keepAlive.lease });
+    const tryRelease = async (known?: { readonly lease: Lease }): Promise<ReleaseOutcome> => {
+      const get = (lease: string) => api.get(lease, limits(!known));
+      const casContext = {
+        api: { ...api, get },
+        clock,
+        timeoutMs: known ? validUntil - clock.now() : retryPeriod / 4,
+        signal: done.signal,
+      };
+      const result = await compareAndSwap<ReleaseOutcome>(
+        casContext,
+        name.lease,
+        known,
+        (lease) => {
+          if (!lease) return { result: 'deleted' };
+          // The Lease no longer belongs to this term. Either an earlier try released the Lease, or another candidate has
+          // taken it.
+          if (!this.#isMine(lease)) return { result: 'released' };
+          const ending = this.#endReason(lease, candidacyMs !== undefined);
+          const free = released(lease, microTime(clock.wall()), ending, transferTo);
+          const next = candidacyMs === undefined ? free : withCandidacyAge(free, candidacyMs);
+          return { write: () => api.replace(next, limits(false)), done: () => 'released' };
+        },
+      ).catch(() => undefined);
+      if (result) done.abort();
+      return result;
+    };
+    const first = tryRelease({ lease: this.#keepAlive.lease });
     // The election has no active leader until the Lease is released. So retry after any error, and ignore
-    // `Retry-After`.
-    while (outcome === 'expires' && clock.now() < this.#keepAlive.validUntil) {
-      await pause(clock, casContext.timeoutMs);
-      outcome = await tryRelease();
+    // `Retry-After`. If the first try has no response, it stays open beside the later ones.
+    await Promise.race([first, pause(clock, (retryPeriod * 3) / 4, done.signal)]);
+    let later: ReleaseOutcome;
+    while (!done.signal.aborted && clock.now() < validUntil) {
+      await pause(clock, retryPeriod / 4, done.signal);
+      later = await tryRelease();
     }
-    if (outcome !== 'expires') this.#endAnnouncement();
+    const outcome = (await first) ?? later;
+    done.abort();
+    if (outcome) this.#endAnnouncement();
     return outcome === 'released';
   }
 

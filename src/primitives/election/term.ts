@@ -71,6 +71,7 @@ export class Term implements Leadership {
   readonly lease: TermLease;
   /** When the leader resigned, on the monotonic clock. Undefined if it has not resigned. */
   resignedAt: number | undefined;
+  isReleasing = false;
   readonly #candidate: LocalCandidate;
   readonly #stop = new AbortController();
   readonly #onEnd: () => void;
@@ -267,7 +268,10 @@ export class Term implements Leadership {
     this.resignedAt = this.#clock.now();
     this.#end('ABORTED', `leadership of election ${this.name} was resigned`);
     const candidacyMs = this.#isLastTerm ? this.#clock.now() - this.#candidate.since : undefined;
-    if (!(await this.lease.release(transferTo, candidacyMs))) return;
+    this.isReleasing = true;
+    const isReleased = await this.lease.release(transferTo, candidacyMs);
+    this.isReleasing = false;
+    if (!isReleased) return;
     this.resignedAt = this.#clock.now();
     this.#emit({ type: 'leadership-released', election: this.name, transferTo });
   }

@@ -176,7 +176,9 @@ export class WaitMonitor {
       }
       // A session's Lease can store only one challenge (a request to confirm an entry). Postpone a second challenge
       // until the session has processed the first.
-      if (challenged.has(entry.session)) {
+      // Also postpone it while the API server is slow: the holder's next renewal would conflict, and it may not have
+      // the time for a second one.
+      if (challenged.has(entry.session) || this.#attempt.session.latencyMs > ttl / 10) {
         this.#scheduleCheck(this.#now + ttl);
         continue;
       }

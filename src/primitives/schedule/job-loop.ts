@@ -17,6 +17,7 @@ import { tryStartRun, type StartedRun } from './begin.ts';
 import { readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
+import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 
 /**
  * The maximum random delay before a process tries to start a due run. With this jitter, most processes see that the run
@@ -45,26 +46,37 @@ export class JobLoop {
 
   /** Resolves when `stop` has aborted and the work has ended. */
   async run(): Promise<void> {
-    const { ticks, clock, context, view } = this.#target;
+    const { view } = this.#target;
     try {
-      let handled = await this.#initialTick();
+      let handled = await this.#retrying(() => this.#initialTick());
       if (!this.#stop.aborted) view.startWatch();
-      while (!this.#stop.aborted) {
-        const now = clock.now();
-        const due = ticks.latest(now);
-        if (due !== undefined && due > handled) {
-          handled = Math.max(handled, (await this.#handle(due)) ?? handled);
-        } else if ((this.#extra()?.notBefore ?? Infinity) <= now) {
-          handled = Math.max(handled, (await this.#runExtra()) ?? handled);
-        } else {
-          await this.#sleepUntil(ticks.next(Math.max(handled, now)));
-          await pause(context.deps.clock, context.deps.random() * JITTER_MS, this.#stop);
-        }
+      while (handled !== undefined && !this.#stop.aborted) {
+        const before: number = handled;
+        handled = await this.#retrying(async () =>
+          Math.max(before, (await this.#step(before)) ?? before),
+        );
       }
     } finally {
       view.stopWatch();
     }
   }
+
+  /** Runs what is due, or sleeps until something is. Returns the last tick that it has handled, if any. */
+  async #step(handled: number): Promise<number | undefined> {
+    const { ticks, clock, context } = this.#target;
+    const now = clock.now();
+    const due = ticks.latest(now);
+    if (due !== undefined && due > handled) return this.#handle(due);
+    if ((this.#extra()?.notBefore ?? Infinity) <= now) return this.#runExtra();
+    await this.#sleepUntil(ticks.next(Math.max(handled, now)));
+    await pause(context.deps.clock, context.deps.random() * JITTER_MS, this.#stop);
+    return undefined;
+  }
+
+  readonly #retrying = <T>(step: () => Promise<T>): Promise<T | undefined> => {
+    const { context, name } = this.#target;
+    return retryRejections(context.deps, name.lease, this.#stop, step);
+  };
 
   /**
    * Returns the starting point for a newly started process. The process handles only the scheduled times (ticks) after
@@ -167,7 +179,7 @@ export class JobLoop {
   async #perform(begun: StartedRun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
-    await perform(this.#target, begun, this.#work, this.#stop);
+    await perform(this.#target, begun, this.#work, this.#stop, this.#retrying);
     const latest = ticks.latest(clock.now()) ?? tick;
     if (plan.catchUp === 'last' || latest <= tick) return tick;
     this.#reportMissed(latest, 'running');

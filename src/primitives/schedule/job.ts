@@ -81,7 +81,8 @@ export class ScheduledJob {
    * });
    * ```
    * @throws LeaseholdError `CLOSED`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`,
-   * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached.
+   * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached, or a webhook, policy or
+   * quota rejects a write.
    */
   run<T>(
     work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,

@@ -8,9 +8,12 @@ import { withEnd } from '../../protocol/schedule-writes.ts';
 /** The maximum length of an error message stored in the record. Logs have the full message. */
 const MAX_MESSAGE_LENGTH = 512;
 
+type Retrying = <T>(write: () => Promise<T>) => Promise<T | undefined>;
+
 /**
  * Runs the work, stores its outcome, and emits events for its start and end.
  *
+ * @param retrying - repeats the write of the outcome after a rejection. A run without an outcome would count as lost.
  * @throws LeaseholdError if the API server rejects the write of the outcome
  */
 export async function perform<T>(
@@ -18,6 +21,7 @@ export async function perform<T>(
   begun: StartedRun,
   work: (run: ScheduledRun) => T | Promise<T>,
   stop: AbortSignal,
+  retrying: Retrying = (write) => write(),
 ): Promise<RunEnd<T>> {
   const { run } = begun;
   const { deps } = target.context;
@@ -31,7 +35,7 @@ export async function perform<T>(
   const ranMs = Math.round(deps.clock.now() - begun.sentAt);
   let confirmed = false;
   try {
-    confirmed = await finish(target, begun, end, stop);
+    confirmed = await finish(target, begun, end, stop, retrying);
   } finally {
     const { outcome } = end;
     const ended = { schedule, tick, attempt, outcome, ranMs, confirmed };
@@ -55,6 +59,7 @@ async function finish(
   { attempt, run, record: begun }: StartedRun,
   end: RunEnd<unknown>,
   stop: AbortSignal,
+  retrying: Retrying,
 ): Promise<boolean> {
   const { api, deps } = target.context;
   const last: LastRun = {
@@ -69,17 +74,19 @@ async function finish(
   /** Whether the outcome was stored. Stays undefined if the job's Lease may still list the run as in progress. */
   let isWritten: boolean | undefined;
   try {
-    isWritten = await writeOutcome(target, attempt.session, begun, stop, (lease) => {
-      if (!lease) return { result: false };
-      const record = parseSchedule(lease);
-      if (record.run?.id !== run.id) {
-        return { result: [record.last, ...record.earlier].some(isOurs) };
-      }
-      return {
-        write: () => api.replace(withEnd(record, last, deps.clock.wall())),
-        done: () => true,
-      };
-    });
+    isWritten = await retrying(() =>
+      writeOutcome(target, attempt.session, begun, stop, (lease) => {
+        if (!lease) return { result: false };
+        const record = parseSchedule(lease);
+        if (record.run?.id !== run.id) {
+          return { result: [record.last, ...record.earlier].some(isOurs) };
+        }
+        return {
+          write: () => api.replace(withEnd(record, last, deps.clock.wall())),
+          done: () => true,
+        };
+      }),
+    );
     return isWritten ?? false;
   } finally {
     // If the record may still list the run, mark the attempt as abandoned, so that other processes can start the next

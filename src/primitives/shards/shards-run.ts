@@ -6,6 +6,8 @@ import type { Member, Membership } from '../group/member.ts';
 import { assign } from './assign.ts';
 import type { MemberOptions } from './shards.ts';
 import { ShardWorker, type ShardWorkerContext } from './shard-worker.ts';
+import { retryRejections } from '../../kube/lease/retry-rejections.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
 
 /**
  * How long a new member waits before it takes shards. When several members start together, this delay keeps the first
@@ -88,7 +90,11 @@ export class ShardsRun {
   async #join(stop: AbortSignal): Promise<Membership | undefined> {
     try {
       const metadata = { ...this.#options.metadata, shards: this.#count };
-      const membership = await this.#group.join({ metadata, signal: stop });
+      const { lease } = leaseName(this.#group.name);
+      const membership = await retryRejections(this.#context.deps, lease, stop, () =>
+        this.#group.join({ metadata, signal: stop }),
+      );
+      if (!membership) return undefined;
       membership.signal.addEventListener('abort', this.#wakeup.wake);
       const { clock } = this.#context.deps;
       const startupDelay = new AbortController();

@@ -30,6 +30,11 @@ export interface PodHealth {
   readonly isEvictedByTaint: boolean;
 }
 
+/** Whether the Pod's status suggests a lost node. Only the Node itself can prove that. */
+export function seemsOnLostNode({ nodeNotReadySince, isEvictedByTaint }: PodHealth): boolean {
+  return nodeNotReadySince !== undefined || isEvictedByTaint;
+}
+
 export function podHealth(spec: Json, status: Json): PodHealth {
   const condition = (type: unknown): Json =>
     list(status.conditions).find((one) => one.type === type) ?? {};

@@ -90,8 +90,9 @@ describe('the latency check', () => {
     const latency = { median: 1, p99: 5 };
     expect(checkTtl(15_000, latency)).toMatchObject({
       level: 'good',
-      data: { toleratedOutageSeconds: 5.99 },
+      data: { toleratedOutageSeconds: 6.49 },
     });
+    expect(checkTtl(300_000, undefined).data).toMatchObject({ toleratedOutageSeconds: 219.5 });
     expect(checkTtl(2_000, latency).level).toBe('warning');
     expect(checkTtl(2_000, { median: 500, p99: 600 }).level).toBe('bad');
     expect(checkTtl(15_000, undefined).level).toBe('good');

@@ -34,7 +34,8 @@ test.each([
 });
 
 test.each([
-  [{}, 'check its address and the network'],
+  [{ sent: false }, 'check its address and the network'],
+  [{ sent: true }, 'check its health and latency'],
   [{ status: 500 }, 'check the health of the API server and etcd'],
   [{ status: 404 }, 'any proxy in front of it'],
 ])('an unknown outcome %o is reported with the remedy "%s"', (response, remedy) => {

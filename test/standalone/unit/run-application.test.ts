@@ -36,7 +36,7 @@ it('a lock server that crashes at every start is restarted with increasing backo
       const pauses = vi
         .mocked(printMessage)
         .mock.calls.map(([text]) => /starts again (.*)/.exec(text)?.[1]);
-      expect(pauses).toEqual(['at once', 'in 0.5 s', 'in 1.5 s']);
+      expect(pauses).toEqual(['at once', 'in 0.5 s', 'in 1 s']);
     },
     { timeout: 60_000 },
   );

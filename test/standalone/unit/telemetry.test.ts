@@ -108,17 +108,20 @@ describe('openTelemetry', () => {
           },
         }) as never,
     });
-    const observe = await openTelemetry('0');
+    const { observe, onRenewal } = (await openTelemetry('0')) ?? {};
     expect(ranges).toEqual([
+      ['leasehold.renewal', 's', 0.001, 3_600],
       ['leasehold.lock.wait', 's', 0.001, 3_600],
       ['leasehold.lock.hold', 's', 0.001, 3_600],
     ]);
+    onRenewal?.({ kind: 'term', latencyMs: 1_500 });
     observe?.(acquired);
     const { lock, attempt } = acquired;
     observe?.({ type: 'released', lock, attempt, heldMs: 250, confirmed: true });
     const served = { lock: 'order-17', server: 'orders', attempt } as const;
     observe?.({ type: 'released', ...served, heldMs: 250, confirmed: true });
     expect(measured).toEqual([
+      ['leasehold.renewal', 1.5, { kind: 'term' }],
       ['leasehold.events', 1, { type: 'acquired' }],
       ['leasehold.lock.wait', 1.5, { 'leasehold.lock': lock, 'leasehold.how': 'granted' }],
       ['leasehold.events', 1, { type: 'released' }],

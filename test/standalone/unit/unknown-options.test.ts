@@ -29,7 +29,7 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
     (it) => it.semaphore('a', untyped({ permits: 1, timeout: '5s' })),
     'run(), acquire() of a lock',
   ],
-  ['election()', 'ttl', (it) => it.election('a', untyped({ ttl: '5s' })), 'connect()'],
+  ['election()', 'labels', (it) => it.election('a', untyped({ labels: {} })), 'connect()'],
   [
     'job()',
     'ttl',

@@ -9,24 +9,35 @@ import { World } from './world/world.ts';
 const UNAUTHORIZED: Fault = { kind: 'refuse', status: 401, reason: 'Unauthorized' };
 const UNAVAILABLE: Fault = { kind: 'fail', status: 503, done: false };
 
+type Calls = Record<string, (process: VirtualProcess) => Promise<unknown>>;
+
+/** The calls that are meant to run for ever. Each promise resolves when the work first starts. */
+const ENDLESS: Calls = {
+  'running election': (process) =>
+    new Promise((resolve, reject) => {
+      process.election('x').run(resolve).catch(reject);
+    }),
+  job: (process) =>
+    new Promise((resolve, reject) => {
+      process.schedules.job('x', { every: '1s', atMost: '1s' }).run(resolve).catch(reject);
+    }),
+  shards: (process) =>
+    new Promise((resolve, reject) => {
+      process.shards.shards('x', { count: 1 }).run(resolve).catch(reject);
+    }),
+};
+
 /** Every kind of call that waits for the API server. Each resolves once it has succeeded. */
-const WAITS: Record<string, (process: VirtualProcess) => Promise<unknown>> = {
+const WAITS: Calls = {
+  ...ENDLESS,
   mutex: (process) => process.lock('x').acquire(),
   'read-write lock': (process) => process.lock('x', { mode: 'shared' }).acquire(),
   semaphore: (process) => process.locks.semaphore('x', 3).acquire(),
   'several locks': (process) => process.locks.lockAll(['x', 'y']).acquire(),
   election: (process) => process.election('x').acquire(),
   'observed election': (process) => process.election('x').observe().next(),
-  job: (process) =>
-    new Promise((resolve, reject) => {
-      process.schedules.job('x', { every: '1s', atMost: '1s' }).run(resolve).catch(reject);
-    }),
   group: (process) => process.groups.group('x').join(),
   'observed group': (process) => process.groups.group('x').observe().next(),
-  shards: (process) =>
-    new Promise((resolve, reject) => {
-      process.shards.shards('x', { count: 1 }).run(resolve).catch(reject);
-    }),
   latch: (process) => process.shared.latch('open', { count: 1 }).wait(),
   'count-down': (process) => process.shared.latch('x', { count: 1 }).countDown(),
   barrier: (process) => process.shared.barrier('x', { parties: 1 }).arrive(),
@@ -70,6 +81,55 @@ async function rejectingWith(fault: Fault) {
   return { world, a, stop };
 }
 
+describe.each(Object.entries(WAITS).filter(([name]) => !(name in ENDLESS)))(
+  'a single call: %s',
+  (_, begin) => {
+    it('fails with FORBIDDEN if a permission stays revoked for minutes', async () => {
+      const { world, a } = await rejectingWith(FORBIDDEN);
+      const startedAt = world.time.now;
+      const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
+      expect(error).toMatchObject({ code: 'FORBIDDEN' });
+      expect(world.time.now - startedAt).toBeGreaterThan(4 * MINUTE);
+    });
+  },
+);
+
+describe.each(Object.entries(ENDLESS))('a call that runs for ever: %s', (_, begin) => {
+  it.each([
+    ['a revoked permission', FORBIDDEN, 'not permitted for now'],
+    [
+      'a webhook',
+      { ...FORBIDDEN, message: 'admission webhook "rules" denied the request' },
+      'webhook rules',
+    ],
+    [
+      'a policy',
+      {
+        ...FORBIDDEN,
+        status: 422,
+        message: "ValidatingAdmissionPolicy 'owner' with binding 'b' denied request: no label",
+      },
+      'LEASEHOLD_LABELS',
+    ],
+    ['a quota', { ...FORBIDDEN, message: 'exceeded quota: objects' }, 'ResourceQuota objects'],
+  ] as const)(
+    'reports rejections by %s, backs off, and goes on when they end',
+    async (__, fault, cause) => {
+      const { world, a } = await warmedUp();
+      const isWrite = ({ verb }: SentRequest) => verb !== 'get' && verb !== 'watch';
+      const stop = world.injectEach(isWrite, fault);
+      const started = begin(a);
+      await world.time.advance(20 * MINUTE);
+      const reports = a.eventsOf('api-trouble').filter(({ isRejection }) => isRejection);
+      expect(reports[0]?.error).toContain(cause);
+      expect(reports.length).toBeLessThan(6);
+      expect((await world.sentWithin(MINUTE)).filter(isWrite).length).toBeLessThan(61);
+      stop();
+      await world.time.settled(started, MINUTE);
+    },
+  );
+});
+
 describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
   it('survives an API server restart during which all requests are denied', async () => {
     const { world, a, stop } = await rejectingWith(FORBIDDEN);
@@ -80,14 +140,6 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
     expect(reported.length).toBeLessThan(5);
     stop();
     await world.time.settled(waiting, 20_000);
-  });
-
-  it('fails with FORBIDDEN if a permission stays revoked for minutes', async () => {
-    const { world, a } = await rejectingWith(FORBIDDEN);
-    const startedAt = world.time.now;
-    const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
-    expect(error).toMatchObject({ code: 'FORBIDDEN' });
-    expect(world.time.now - startedAt).toBeGreaterThan(4 * MINUTE);
   });
 
   it('fails immediately if it never had the permission', async () => {
@@ -201,6 +253,30 @@ describe('a 403 response', () => {
     });
     await time.advance(10 * MINUTE);
     expect(runs).toBeGreaterThan(60);
+  });
+
+  it('does not repeat a finished run of a job if it rejects the write of the outcome', async () => {
+    const { world, time, a } = new World();
+    const ticks: number[] = [];
+    const denial = { ...FORBIDDEN, message: 'admission webhook "rules" denied the request' };
+    const job = a.schedules.job('report', {
+      every: '1m',
+      atMost: '30s',
+      retries: 2,
+      backoff: '1s',
+    });
+    job
+      .run(({ tick }) => {
+        ticks.push(tick.getTime());
+        world.injectOnce(on('a', 'replace', 'report'), denial);
+      })
+      .catch((error: unknown) => world.fail(error));
+    await time.advance(3.5 * MINUTE);
+    expect(ticks).toEqual([...new Set(ticks)]);
+    expect(a.eventsOf('run-ended').map(({ confirmed }) => confirmed)).toEqual(
+      ticks.map(() => true),
+    );
+    expect(ticks.length).toBeGreaterThan(2);
   });
 
   it('fails the call immediately for a verb that was never allowed, even if other verbs were allowed', async () => {

@@ -420,9 +420,9 @@ describe('shards', () => {
     expect(() => a.shards.shards('y'.repeat(1_016), { count: 11 })).toThrow(/1,?024/);
   });
 
-  it('fail with FORBIDDEN if joining the group is denied', async () => {
+  it('fail with FORBIDDEN if the process never had the permission to join the group', async () => {
     const { world, time, a } = new World();
-    world.injectEach(({ name }) => name === 'orders.members', FORBIDDEN);
+    world.injectEach(({ verb }) => verb === 'create', FORBIDDEN);
     const running = rejection(a.shards.shards('orders', { count: 2 }).run(() => undefined));
     expect(await time.settled(running)).toMatchObject({ code: 'FORBIDDEN' });
   });

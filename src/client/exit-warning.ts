@@ -1,0 +1,28 @@
+import { writeSync } from 'node:fs';
+import { unlessThrown } from '../util/errors.ts';
+import type { EventLogger } from './log.ts';
+
+const GUIDE = 'see docs/reference/api.md#signals';
+
+/** Warns that `releaseOnSignals` has no effect, if this is a worker thread. Node sends signals only to the main thread. */
+export function warnInWorker(logger: EventLogger | undefined): void {
+  if (process.getBuiltinModule('node:worker_threads').isMainThread) return;
+  const message = `releaseOnSignals has no effect in a worker thread, so locks stay held until their TTL: handle the signal in the main thread, and let the worker await close(); ${GUIDE}`;
+  if (logger) logger.warn({}, message);
+  else process.emitWarning(`leasehold: ${message}`);
+}
+
+/** Warns if the process exits before `closing` has resolved, as it does if a framework exits on the same signal. */
+export async function warnIfInterrupted(
+  closing: Promise<void>,
+  isUsingLeases: () => boolean,
+): Promise<void> {
+  const warn = (): void => {
+    if (!isUsingLeases()) return;
+    const message = `leasehold: the process exits before close() has finished, so its locks and terms may stay held until their TTL: await close() in the shutdown hook of your framework, before process.exit(); ${GUIDE}\n`;
+    // Loggers and `process.emitWarning()` may write asynchronously, which is too late here.
+    unlessThrown(() => writeSync(process.stderr.fd, message));
+  };
+  process.once('exit', warn);
+  await closing.finally(() => process.off('exit', warn));
+}

@@ -1,0 +1,49 @@
+import { isMissing, type LeaseOutcome, type Refused } from '../outcome.ts';
+import { isQuotaDenial } from '../rejection.ts';
+import type { LeaseApi } from './lease-api.ts';
+
+const MAX_NAMES = 1_000;
+
+/**
+ * Returns a `create` that works under a ResourceQuota on Leases. Quota admission runs before the API server finds
+ * that the name exists. So each such CREATE uses up quota until the next recount, and a full quota hides the 409.
+ */
+export function quotaAwareCreate({
+  create,
+  get,
+}: Pick<LeaseApi, 'create' | 'get'>): LeaseApi['create'] {
+  /** The names whose last CREATE found an existing Lease, oldest first. */
+  const existing = new Set<string>();
+  const remember = (name: string): void => {
+    existing.add(name);
+    const [oldest = name] = existing;
+    if (existing.size > MAX_NAMES) existing.delete(oldest);
+  };
+  return async (lease, limits): Promise<LeaseOutcome> => {
+    const { name } = lease.metadata;
+    if (existing.has(name)) {
+      const read = await get(name, limits);
+      if (read.kind === 'done') return alreadyExists(name);
+      if (!isMissing(read)) return read.kind === 'unknown' ? { ...read, sent: false } : read;
+      existing.delete(name);
+    }
+    const created = await create(lease, limits);
+    if (created.kind !== 'refused') return created;
+    if (created.reason === 'AlreadyExists') remember(name);
+    if (!isQuotaDenial(created) || (await get(name, limits)).kind !== 'done') return created;
+    remember(name);
+    return alreadyExists(name);
+  };
+}
+
+function alreadyExists(name: string): Refused {
+  const message = `leases.coordination.k8s.io "${name}" already exists`;
+  return {
+    kind: 'refused',
+    status: 409,
+    reason: 'AlreadyExists',
+    message,
+    causes: [],
+    retryAfter: undefined,
+  };
+}
