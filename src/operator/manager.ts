@@ -1,5 +1,5 @@
 import { BUILD, formatBuild } from '../client/build-info.ts';
-import { leaseApi, type LeaseApi } from '../kube/lease/lease-api.ts';
+import { leaseApi, WRITE_TIMEOUT_MS, type LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Election } from '../primitives/election/election.ts';
 import type { Clock, Random } from '../util/clock.ts';
@@ -13,6 +13,7 @@ import { LeaderLabelController } from './controllers/leader-labels/leader-label-
 import { LockEventController } from './controllers/lock-events/lock-event-controller.ts';
 import { LockController } from './controllers/locks/lock-controller.ts';
 import { Settler } from './controllers/locks/settler.ts';
+import { LostNodeController } from './controllers/lost-nodes/lost-node-controller.ts';
 import { PodLockController } from './controllers/pod-locks/pod-lock-controller.ts';
 import { SessionController } from './controllers/sessions/session-controller.ts';
 import { TermController } from './controllers/terms/term-controller.ts';
@@ -22,8 +23,6 @@ import type { Context } from './context.ts';
 import { Liveness } from './liveness.ts';
 import { limitPerNamespace } from './namespace-limiter.ts';
 import { WorkMonitor } from './work-monitor.ts';
-
-const REQUEST_DEADLINE_MS = 5_000;
 
 export interface ManagerOptions {
   readonly requests: Requests;
@@ -87,6 +86,7 @@ export class Manager {
       new LockController(context),
       sessions,
       new TermController(context),
+      new LostNodeController(context),
       ...(options.leaderLabel ? [new LeaderLabelController(context)] : []),
       ...(options.podLocks ? [new PodLockController(context)] : []),
       garbageCollector,
@@ -172,7 +172,7 @@ function createContext(
 ): Context {
   const apis = new Map<string, LeaseApi>();
   const apiOf = (namespace: string): LeaseApi => {
-    const api = apis.get(namespace) ?? leaseApi(requests, namespace, REQUEST_DEADLINE_MS);
+    const api = apis.get(namespace) ?? leaseApi(requests, namespace, WRITE_TIMEOUT_MS);
     apis.set(namespace, api);
     return api;
   };

@@ -13,12 +13,13 @@ import { checkOperatorPermissions } from './permissions.ts';
 
 export const ELECTION = 'leasehold-operator';
 /**
- * The timing of the operator's own election. If the leading replica's node is lost, another replica leads within about 8 s.
- * That is well below the default session TTL of 15 s.
+ * The timing of the operator's own election. It tolerates the same latency as the default, but another replica leads
+ * 12 s after the leader's node is lost: before sessions expire. The small margin is safe, because every write of the
+ * operator is conditional.
  */
 export const ELECTION_TIMES = {
-  leaseDuration: '8s',
-  renewDeadline: '6s',
+  leaseDuration: '12s',
+  renewDeadline: '10s',
   retryPeriod: '2s',
 } as const;
 
@@ -45,7 +46,11 @@ export async function runOperator(
   const { patterns, leaderLabel, podLocks, port, stuckAfter, logger } = options;
   const namespaces = options.namespaces && [...new Set(options.namespaces)];
   const metrics = new Metrics(clock);
-  const transport = new CountingTransport(cluster, metrics.countRequest);
+  const transport = new CountingTransport(
+    cluster,
+    metrics.countRequest,
+    cluster.transport.metadata,
+  );
   const missing = await checkOperatorPermissions(transport, namespaces, namespace, options);
   const events = new EventWriter(transport, clock, metrics.countEvent);
   const log = operatorLog(logger, clock);
@@ -72,10 +77,14 @@ export async function runOperator(
     { isReady: () => manager.cache.synced, livenessProblem, registry },
     port,
   );
-  const leasehold = await connectTo(() => Promise.resolve({ ...cluster, transport }), {
-    checkPermissions: false,
-    logger,
-  });
+  const leasehold = await connectTo(
+    () => Promise.resolve({ ...cluster, transport }),
+    {
+      checkPermissions: false,
+      logger,
+    },
+    { onRenewal: metrics.onRenewal },
+  );
   try {
     const where = namespaces?.join(', ') ?? 'all namespaces';
     logger.info({ event: 'started', port: probes.port }, `watching ${where}`);

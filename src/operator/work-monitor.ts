@@ -6,6 +6,7 @@ export const CONTROLLERS = [
   'locks',
   'sessions',
   'terms',
+  'lost-nodes',
   'leader-labels',
   'leader-expiry',
   'pod-locks',

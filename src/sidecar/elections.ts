@@ -8,7 +8,7 @@ import type { Grant, ClaimSpec } from './claim.ts';
 import { ExponentialBackoff } from '../util/backoff.ts';
 
 /**
- * How long a candidate waits for the result of an election. The timeout exceeds the lease duration of 15 s, because
+ * How long a candidate waits for the result of an election. The timeout exceeds the default TTL of 15 s, because
  * taking over from a dead leader takes that long.
  */
 const OUTCOME_TIMEOUT_MS = 20_000;
@@ -57,6 +57,7 @@ function isLedByOther({ identity }: Election, { holders: [leader] }: Status): bo
  * one program at a time can use that candidate, and the other programs queue.
  */
 export class Elections {
+  readonly ttl: number;
   readonly #leasehold: Leasehold;
   /**
    * The queue of client programs for each election. Each callback lets one program use the sidecar's candidate. The map
@@ -64,14 +65,21 @@ export class Elections {
    */
   readonly #queues = new Map<string, Set<() => void>>();
 
-  constructor(leasehold: Leasehold) {
+  /** @param ttl - in milliseconds */
+  constructor(leasehold: Leasehold, ttl: number) {
     this.#leasehold = leasehold;
+    this.ttl = ttl;
+  }
+
+  /** @throws LeaseholdError `INVALID_ARGUMENT` */
+  election(name: string): Election {
+    return this.#leasehold.election(name, { ttl: this.ttl });
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
   claimSpec({ name, wait }: CampaignRequest): ClaimSpec {
     const timeout = milliseconds(wait, 'wait');
-    const election = this.#leasehold.election(name);
+    const election = this.election(name);
     const acquire = (signal: AbortSignal): Promise<Grant> =>
       this.#campaign(election, timeout, signal);
     return { lock: electionOf(name), mode: 'lead', acquire };

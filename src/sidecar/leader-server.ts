@@ -60,7 +60,10 @@ export function leaderName(own: string, leads: boolean, observed: string | undef
 export type ElectionTimes = Pick<
   ElectionSettings,
   'leaseDuration' | 'renewDeadline' | 'retryPeriod'
->;
+> & { readonly ttl?: number | undefined };
+
+/** With a `ttl`, a response is valid for at most as long as with the defaults. Programs have this number built in. */
+const DEFAULT_RESPONSE_VALIDITY_MS = 5_000;
 
 /**
  * Returns a safety margin for clock drift, in milliseconds. The leader stops reporting its leadership this long before
@@ -96,8 +99,11 @@ export class LeaderServer {
   #draining: Leadership | undefined;
 
   constructor(times: ElectionTimes, { clock = systemClock(), log = printMessage } = {}) {
-    this.#responseValidityMs = times.leaseDuration - times.renewDeadline;
-    this.#clockMargin = clockMargin(times);
+    const gap = times.leaseDuration - times.renewDeadline;
+    this.#responseValidityMs =
+      times.ttl === undefined ? gap : Math.min(gap, DEFAULT_RESPONSE_VALIDITY_MS);
+    // The part of the gap that responses do not use is already a margin for clock drift.
+    this.#clockMargin = Math.max(0, clockMargin(times) - (gap - this.#responseValidityMs));
     this.#clock = clock;
     this.#log = log;
   }

@@ -6,9 +6,8 @@ import { LeaderServer } from './leader-server.ts';
 import { untilOtherLeads, type Elections } from './elections.ts';
 import type { HttpResponse } from './http-server.ts';
 import { HttpError } from './http-error.ts';
+import { electionTimes } from '../primitives/election/options.ts';
 
-/** The library's default election timing, in milliseconds. */
-const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 /** The Pod leaves the election after this long without a leader query, because the client program may have died. */
 const IDLE_TIMEOUT_MS = 30_000;
 /**
@@ -40,9 +39,9 @@ class Candidacy {
   #isTermUnreported = false;
   #cancelLeave: () => void = () => undefined;
 
-  constructor(election: Election, clock: Clock, log: (message: string) => void) {
+  constructor(election: Election, ttl: number, clock: Clock, log: (message: string) => void) {
     this.#clock = clock;
-    this.#server = new LeaderServer(ELECTION_TIMES, { clock, log });
+    this.#server = new LeaderServer(electionTimes({ ttl }), { clock, log });
     const { signal } = this.#leaving;
     void this.#server.follow(election, signal);
     this.ended = election
@@ -153,13 +152,13 @@ export class Leaders {
       const message = `the sidecar takes part in ${String(MAX_ELECTIONS)} elections, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
-    const election = this.#leasehold.election(name);
+    const election = this.#elections.election(name);
     if (!this.#elections.tryTurn(election.name)) {
       const message = `a program of this Pod uses /elections for election ${name}: use either /elections or /leader`;
       throw new HttpError(409, message);
     }
     const log = (text: string): void => this.#log(`election ${name}: ${text}`);
-    const candidacy = new Candidacy(election, this.#leasehold.clock, log);
+    const candidacy = new Candidacy(election, this.#elections.ttl, this.#leasehold.clock, log);
     this.#candidacies.set(name, candidacy);
     void candidacy.ended.then(() => {
       if (!candidacy.failure) this.#candidacies.delete(name);

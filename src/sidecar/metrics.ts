@@ -3,6 +3,7 @@ import type { LeaseholdEvent } from '../util/events.ts';
 import { computed } from '../operator/metrics/computed.ts';
 import { serveProbes } from '../operator/metrics/probe-server.ts';
 import type { Sidecar } from './sidecar.ts';
+import { observeRenewals } from '../operator/metrics/renewal-metrics.ts';
 
 /** How often the event loop's delay is measured. The default of 10 ms would keep an idle sidecar busy. */
 const TICK_MS = 1_000;
@@ -14,6 +15,7 @@ const BUCKETS_SECONDS = [0.01, 0.05, 0.25, 1, 5, 30, 60, 300, 900, 3_600];
  */
 export class SidecarMetrics {
   readonly registry = new Registry();
+  readonly onRenewal = observeRenewals(this.registry, ['session', 'term']);
   readonly #port: number;
   #sidecar: Sidecar | undefined;
   #server: { stop(): Promise<void> } | undefined;

@@ -13,6 +13,7 @@ import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
 import { Processes } from './processes.ts';
 import type { ParsedRequest } from './request.ts';
+import { DEFAULT_TTL_SECONDS } from '../protocol/validity.ts';
 
 /**
  * The smallest allowed value of the `hold` parameter. With a shorter time, a client could not renew its lock before the
@@ -54,11 +55,16 @@ export class Sidecar implements Handler {
   readonly #leaders: Leaders;
   readonly #processes = new Processes((owner) => this.#claims.endAllOf(owner));
 
-  constructor(leasehold: Leasehold, log: (message: string) => void = printMessage) {
+  /** @param electionTtl - in milliseconds */
+  constructor(
+    leasehold: Leasehold,
+    log: (message: string) => void = printMessage,
+    electionTtl = DEFAULT_TTL_SECONDS * 1_000,
+  ) {
     this.#leasehold = leasehold;
     this.#claims = new Claims(leasehold, log);
     this.#locks = new Locks(leasehold);
-    this.#elections = new Elections(leasehold);
+    this.#elections = new Elections(leasehold, electionTtl);
     this.#jobs = new Jobs(leasehold, log);
     this.#leaders = new Leaders(leasehold, this.#elections, log);
   }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../util/errors.ts';
@@ -13,8 +13,10 @@ import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/co
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { electionTimes } from '../../primitives/election/options.ts';
 
 interface ElectFlags extends ConnectionFlags {
+  readonly ttl?: string;
   readonly leaseDuration: string;
   readonly renewDeadline: string;
   readonly retryPeriod: string;
@@ -62,9 +64,9 @@ With --http
     GET /leader    200 if this process leads, otherwise 503
     GET /healthz   200
   Check /leader before each step that only the leader may do. A 200 response is
-  valid for --lease-duration minus --renew-deadline (5 s by default) after the
-  request was sent. No other candidate leads during that time, so a leader waits
-  for it to pass before resigning.
+  valid for --lease-duration minus --renew-deadline (5 s by default, and with a
+  longer --ttl) after the request was sent. No other candidate leads during that
+  time, so a leader waits for it to pass before resigning.
   With hostNetwork, see 'leasehold probe --help'.
 
 Examples
@@ -88,6 +90,12 @@ export function addElectCommand(program: Command): void {
     .usage('NAME [options] [-- COMMAND [ARGUMENT...]]')
     .argument('<name>', 'the election')
     .argument('[command...]', 'the command to run, and its arguments')
+    .addOption(
+      new Option(
+        '--ttl <duration>',
+        'sets the next three durations; with a minute or more, a leader outlasts an outage of the API server of 70 % of it',
+      ).conflicts(['leaseDuration', 'renewDeadline', 'retryPeriod']),
+    )
     .option(
       '--lease-duration <duration>',
       'how long candidates wait for a leader that stops renewing, in whole seconds',
@@ -122,13 +130,16 @@ export function addElectCommand(program: Command): void {
 
 async function elect(name: string, command: readonly string[], flags: ElectFlags): Promise<number> {
   if (command.length > 0) checkCanStopCommands();
-  const { leaseDuration, renewDeadline, retryPeriod, identity, leaderLabel = false } = flags;
-  const { priority, value, http } = flags;
-  const times = {
-    leaseDuration: ttlSeconds(leaseDuration, '--lease-duration') * 1_000,
-    renewDeadline: milliseconds(renewDeadline, '--renew-deadline'),
-    retryPeriod: milliseconds(retryPeriod, '--retry-period'),
-  };
+  const { ttl, leaseDuration, renewDeadline, retryPeriod } = flags;
+  const { identity, leaderLabel = false, priority, value, http } = flags;
+  const times =
+    ttl === undefined
+      ? {
+          leaseDuration: ttlSeconds(leaseDuration, '--lease-duration') * 1_000,
+          renewDeadline: milliseconds(renewDeadline, '--renew-deadline'),
+          retryPeriod: milliseconds(retryPeriod, '--retry-period'),
+        }
+      : electionTimes({ ttl: ttlSeconds(ttl, '--ttl') * 1_000 });
   const marginMs = times.leaseDuration - times.renewDeadline;
   const signals = new SignalHandling();
   try {
@@ -142,9 +153,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
     const leasehold = await rejectOnAbort(openForElection(flags), signals.waiting);
     try {
       const election = leasehold.election(name, {
-        leaseDuration,
-        renewDeadline,
-        retryPeriod,
+        ...(ttl === undefined ? { leaseDuration, renewDeadline, retryPeriod } : { ttl }),
         leaderLabel,
         ...(identity === undefined ? {} : { identity }),
         ...(priority === undefined ? {} : { priority: numberOf(priority) }),
@@ -156,7 +165,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
         return 0;
       }
       for (;;) {
-        const acquire = (): Promise<Leadership> => election.acquire(options);
+        const acquire = (): Promise<Leadership> => election.acquireDespiteRejections(options);
         const code = await runTerm(acquire, command, new CommandGuard(marginMs), signals, server);
         if (code !== undefined) return code;
         if (signals.isTerminating) return exitCodeOfSignal('SIGTERM');

@@ -72,7 +72,7 @@ export function addServerCommand(program: Command): void {
     .option(
       '--ttl <duration>',
       'how long the other servers wait for a server that stops renewing, in whole seconds',
-      '5s',
+      '15s',
     )
     .option(
       '--http-port <number>',
@@ -133,7 +133,11 @@ async function runServer(
     metrics.observe(event);
     if (!flags.verbose) warn(event);
   };
-  const leasehold = await open(flags, { ttl: flags.ttl, onEvent }, { isSupervised: true });
+  const leasehold = await open(
+    flags,
+    { ttl: flags.ttl, onEvent },
+    { isSupervised: true, onRenewal: metrics.onRenewal },
+  );
   const probes = await serveProbes(metrics, httpPort);
   try {
     if (advertise?.port === probes.port) {

@@ -13,11 +13,13 @@ import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { sidecarMetricsPort, sidecarPort } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
 
 interface SidecarFlags extends ConnectionFlags {
   readonly port?: string;
   readonly metricsPort?: string;
   readonly ttl: string;
+  readonly electionTtl: string;
 }
 
 const MANUAL = `
@@ -32,6 +34,9 @@ your machine. It serves an HTTP API on localhost only:
 Each response states how long the lock is held. A program that does not renew
 the lock in time loses it. Elections and scheduled jobs work the same way, at
 /elections and /jobs. GET /openapi.json describes all requests.
+
+LEASEHOLD_SIDECAR_TTL sets the default of both TTLs. With a minute or more,
+locks and terms outlast an outage of the API server of 70 % of the TTL.
 
 Pods with hostNetwork share localhost: see 'leasehold probe --help'.
 
@@ -53,6 +58,8 @@ const EXIT_CODES = plainExitCodesHelp([
 ]);
 
 export function addSidecarCommand(program: Command): void {
+  // An annotation that is not set gives an empty variable.
+  const ttl = process.env.LEASEHOLD_SIDECAR_TTL || '15s';
   const command = program
     .command('sidecar')
     .summary('serve locks over HTTP to programs in other languages')
@@ -66,7 +73,8 @@ export function addSidecarCommand(program: Command): void {
       '--metrics-port <number>',
       'serve Prometheus metrics, and no locks, at this port of all interfaces (default: LEASEHOLD_SIDECAR_METRICS_PORT, or none)',
     )
-    .option('--ttl <duration>', 'how long locks stay held if the sidecar dies: 2s to 3600s', '15s');
+    .option('--ttl <duration>', 'how long locks stay held if the sidecar dies: 2s to 3600s', ttl)
+    .option('--election-ttl <duration>', 'the same for elections: 15s to 3600s', ttl);
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: SidecarFlags) => {
@@ -89,7 +97,13 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
   if (port !== 0 && metricsPort === port) {
     throw invalid(`port ${String(port)} serves locks: choose another port for the metrics`);
   }
-  ttlSeconds(flags.ttl, '--ttl');
+  ttlSeconds(flags.ttl, '--ttl or LEASEHOLD_SIDECAR_TTL');
+  const electionTtl = ttlSeconds(flags.electionTtl, '--election-ttl or LEASEHOLD_SIDECAR_TTL');
+  if (electionTtl < DEFAULT_TTL_SECONDS) {
+    throw invalid(
+      `the TTL of elections is ${flags.electionTtl}, but responses of /leader need at least 15s: raise it, or set --election-ttl 15s`,
+    );
+  }
   const signals = new SignalHandling();
   const [{ Sidecar }, { HttpServer }, { PodGate }] = await Promise.all([
     import('../../sidecar/sidecar.ts'),
@@ -106,10 +120,14 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     metrics?.observe(event);
     if (!flags.verbose) warn(event);
   };
-  const opening = open(flags, { ttl: flags.ttl, onEvent }, { isForOthers: true });
+  const opening = open(
+    flags,
+    { ttl: flags.ttl, onEvent },
+    { isForOthers: true, onRenewal: metrics?.onRenewal },
+  );
   const leasehold = await rejectOnAbort(opening, signals.waiting);
   try {
-    const sidecar = new Sidecar(leasehold);
+    const sidecar = new Sidecar(leasehold, printMessage, electionTtl * 1_000);
     const gate = new PodGate(process.env, `namespace ${leasehold.namespace}`);
     const server = new HttpServer(sidecar, gate, leasehold.clock, metrics?.countResponse);
     const chosen = await gate.reportingConflict({ port }, server.listen(port));

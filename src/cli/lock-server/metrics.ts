@@ -2,6 +2,7 @@ import { Counter, Gauge, Registry, collectDefaultMetrics } from 'prom-client';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import type { LockServerHost, HostStats } from '../../lock-server/server/partition-host.ts';
 import { registerBuildInfo } from '../../operator/metrics/build-info.ts';
+import { observeRenewals } from '../../operator/metrics/renewal-metrics.ts';
 
 /** How often the event loop's delay is measured. */
 const TICK_MS = 250;
@@ -37,6 +38,7 @@ const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: str
 /** The metrics and the readiness of a lock server. `docs/reference/metrics.md` explains each one. */
 export class ServerMetrics {
   readonly registry = new Registry();
+  readonly onRenewal = observeRenewals(this.registry, ['session']);
   /** The number of partitions assigned to this server. Undefined until the first assignment. */
   #assigned: number | undefined;
   host: LockServerHost | undefined;

@@ -1,6 +1,7 @@
 import { parseVersion } from '../../protocol/lease.ts';
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { Store } from './store.ts';
+import { seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
 
 /** How many Pods to remember as ended or started. The lock of a Pod that is forgotten is only released later. */
 const MAX_REMEMBERED_PODS = 10_000;
@@ -43,7 +44,9 @@ export class LockingPodStore extends Store<LockingPod> {
   lostNodeOf(uid: string): string | undefined {
     const pod = this.get(uid);
     if (!pod) return this.#lostNodes.get(uid);
-    return pod.deletionDeadline !== undefined && seemsOnLostNode(pod) ? pod.node : undefined;
+    return pod.deletionDeadline !== undefined && pod.node !== '' && seemsOnLostNode(pod)
+      ? pod.node
+      : undefined;
   }
 
   /** Whether the operator has lost its permission to watch the namespace. Its cached Pods are then stale. */
@@ -96,8 +99,4 @@ function setBounded<Value>(byUid: Map<string, Value>, uid: string, value: Value)
   byUid.set(uid, value);
   const [oldest = ''] = byUid.keys();
   if (byUid.size > MAX_REMEMBERED_PODS) byUid.delete(oldest);
-}
-
-function seemsOnLostNode({ node, nodeNotReadySince, isEvictedByTaint }: LockingPod): boolean {
-  return node !== '' && (nodeNotReadySince !== undefined || isEvictedByTaint);
 }

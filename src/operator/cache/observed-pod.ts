@@ -1,6 +1,7 @@
 import { hasEnded, isObservedExit } from '../../protocol/container-state.ts';
 import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
 import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
+import { podHealth, seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
 
 /** The label that the operator sets on a leader's Pod. Its value names the election. */
 export const LEADER_LABEL = 'leasehold.dev/leader';
@@ -50,6 +51,8 @@ export interface ObservedPod {
   readonly createdAt: number | undefined;
   /** The name of the Pod's node; empty until the Pod is scheduled. */
   readonly node: string;
+  /** Set if the Pod is terminating, and its node seems lost. No kubelet starts a terminating Pod again. */
+  readonly isStranded?: true;
   /**
    * The hostname that the Pod's containers see. Undefined for a Pod with `hostNetwork`, which uses the node's hostname.
    */
@@ -110,13 +113,17 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
   ];
   const label = text(objectAt(metadata, 'labels')[LEADER_LABEL]);
   const hostname = hostnameOf(name, spec);
+  const node = text(spec.nodeName);
+  const isTerminating = text(metadata.deletionTimestamp) !== '';
+  const isStranded = isTerminating && node !== '' && seemsOnLostNode(podHealth(spec, status));
   return {
     namespace,
     name,
     uid,
     resourceVersion: text(metadata.resourceVersion),
     createdAt: parseTime(metadata.creationTimestamp),
-    node: text(spec.nodeName),
+    node,
+    ...(isStranded && { isStranded }),
     hostname,
     longHostname: longHostnameOf(hostname, namespace, spec),
     holdingContainer: text(objectAt(metadata, 'annotations')[CONTAINER_ANNOTATION]) || undefined,

@@ -15,6 +15,7 @@ import type { ContainerEnd } from '../proofs/death.ts';
 import { RateLimiter } from '../rate-limiter.ts';
 import { podLockNotices } from './pod-lock-notices.ts';
 import type { LockRef, PodRef, Report } from './report.ts';
+import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 
 /** Maximum number of queued Events. Further Events are dropped. */
 const MAX_QUEUED = 2_000;
@@ -331,7 +332,9 @@ function seconds(milliseconds: number): string {
   return `${(milliseconds / 1_000).toFixed(milliseconds < 10_000 ? 1 : 0)} s`;
 }
 
-function causeOf({ pod, container, reason, exitCode, finishedAt }: ContainerEnd): string {
+function causeOf(proof: ContainerEnd | NodeShutdown): string {
+  if ('node' in proof) return `node ${proof.node} of Pod ${proof.pod} is out of service`;
+  const { pod, container, reason, exitCode, finishedAt } = proof;
   const how = [reason, exitCode === undefined ? '' : `exit code ${String(exitCode)}`];
   const detail = how.filter((part) => part !== '').join(', ');
   const when = new Date(finishedAt).toISOString();

@@ -5,6 +5,7 @@ import type { Lease } from '../../protocol/lease.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
 import type { TermEnd } from '../proofs/term-end.ts';
 import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
+import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 
 export interface PodRef {
   readonly name: string;
@@ -55,12 +56,9 @@ export type Report =
   | {
       readonly type: 'revoked';
       readonly session: SessionRef;
-      readonly by: 'container-terminated' | 'silent';
-      /**
-       * The container termination that proves the death. Undefined if the session was revoked because it was not
-       * renewed (`by` is `silent`).
-       */
-      readonly proof: Proof | undefined;
+      readonly by: 'container-terminated' | 'out-of-service' | 'silent';
+      /** What proves the death. Undefined if the session was revoked because it was not renewed (`by` is `silent`). */
+      readonly proof: Proof | NodeShutdown | undefined;
       /** How long the revocation took, by the operator's clock. Excludes the time in the revocation queue. */
       readonly tookMs: number;
     }
@@ -81,7 +79,7 @@ export type Report =
       readonly namespace: string;
       readonly lease: string;
       readonly leaseUid: string;
-      readonly proof: TermEnd;
+      readonly proof: TermEnd | (NodeShutdown & Pick<TermEnd, 'holder'>);
       readonly tookMs: number;
     }
   | {

@@ -2,6 +2,7 @@ import type { Cluster } from '../../kube/cluster.ts';
 import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 import type { Outcome } from '../../kube/outcome.ts';
 import { Transport, type KubeRequest } from '../../kube/transport/transport.ts';
+import type { CommonMetadata } from '../../kube/common-metadata.ts';
 
 /** Called for every request with its RBAC verb and its HTTP status, or `none` if there was no response. */
 type RequestCounter = (verb: string, code: string) => void;
@@ -12,8 +13,12 @@ const VERBS = { POST: 'create', PUT: 'update', PATCH: 'patch', DELETE: 'delete' 
 export class CountingTransport extends Transport {
   readonly #count: RequestCounter;
 
-  constructor({ access, clock }: Pick<Cluster, 'access' | 'clock'>, count: RequestCounter) {
-    super(access, clock);
+  constructor(
+    { access, clock }: Pick<Cluster, 'access' | 'clock'>,
+    count: RequestCounter,
+    metadata?: CommonMetadata,
+  ) {
+    super(access, clock, undefined, metadata);
     this.#count = count;
   }
 

@@ -9,6 +9,7 @@ import { registerBuildInfo } from './build-info.ts';
 import { computed, NAMESPACE_LABELS, namespaceLabels, type Sample } from './computed.ts';
 import { observeControllers } from './controller-metrics.ts';
 import { observePodLocks } from './pod-lock-metrics.ts';
+import { observeRenewals } from './renewal-metrics.ts';
 
 /** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
 const LONG_BUCKETS = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
@@ -20,6 +21,7 @@ const TICK_MS = 250;
 /** The metrics of the operator. `docs/reference/metrics.md` explains each one. */
 export class Metrics {
   readonly registry = new Registry();
+  readonly onRenewal = observeRenewals(this.registry, ['term']);
   readonly #clock: Clock;
   readonly #waits = this.#histogram(
     'leasehold_lock_wait_seconds',
@@ -36,7 +38,7 @@ export class Metrics {
   readonly #reclaims = this.#counter(
     'leasehold_reclaims_total',
     'Sessions of dead processes that the operator revoked, by how it detected the death.',
-    { proof: ['container-terminated', 'silent'] },
+    { proof: ['container-terminated', 'out-of-service', 'silent'] },
   );
   readonly #deathToHolder = this.#histogram(
     'leasehold_death_to_holder_seconds',

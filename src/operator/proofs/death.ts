@@ -6,6 +6,8 @@ import {
   renewedAtServer,
 } from '../../protocol/session-lease.ts';
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
+import { timingOf } from '../../protocol/renewal-timing.ts';
+import { DEFAULT_TTL_SECONDS, renewalInterval } from '../../protocol/validity.ts';
 
 /** The termination of a container, as the kubelet reports it. */
 export interface ContainerEnd {
@@ -74,7 +76,7 @@ export function verdictOn(
     renewedAt,
     latency: LATENCY_MS,
     serverTime,
-    silence: timeToRenew(ttl),
+    silence: timeToRenew(session, ttl),
   });
   return judgement && { ...judgement, proof };
 }
@@ -95,11 +97,21 @@ export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
 }
 
 /**
- * The time within which a live process renews a Lease, in milliseconds: the renewal interval (a third of the TTL), plus
- * a tenth of the TTL for delays.
+ * The time within which a live process renews a Lease, in milliseconds: its renewal interval, and 30 % of that for
+ * delays. The interval is at most a third of the TTL. A holder may state a shorter one, down to that of the default TTL.
  */
-export function timeToRenew(ttl: number): number {
-  return ttl / 3 + ttl / 10;
+export function timeToRenew(lease: Lease, ttl: number): number {
+  const stated = timingOf(lease)?.renewEveryMs ?? Infinity;
+  const interval = Math.min(
+    ttl / 3,
+    Math.max(stated, renewalInterval(DEFAULT_TTL_SECONDS * 1_000)),
+  );
+  return 1.3 * interval;
+}
+
+/** Whether a sidecar in this Pod may serve programs elsewhere, because it uses the host network or is alone. */
+export function mayServeOutside({ hostname, containers }: ObservedPod): boolean {
+  return hostname === undefined || containers.length < 2;
 }
 
 /**
@@ -161,9 +173,8 @@ export function endSince(
  * be terminated in the same status, because a restarted one may have got a lock before the sidecar died.
  */
 function endOfPod(pod: ObservedPod, start: number): Ending | undefined {
-  const { containers, hostname } = pod;
-  // A sidecar that uses the host network, or is alone in its Pod, may serve programs outside the Pod.
-  if (hostname === undefined || containers.length < 2) return undefined;
+  const { containers } = pod;
+  if (mayServeOutside(pod)) return undefined;
   if (containers.some(({ mayRun }) => mayRun)) return undefined;
   if (!containers.some((one) => endOfRun(pod, one, start))) return undefined;
   const endings = containers.flatMap(({ name, terminations }) =>
@@ -218,7 +229,7 @@ export type Judgement =
   | { readonly kind: 'doubtful'; readonly why: Doubt };
 
 /** The API server and the kubelet truncate timestamps to seconds. */
-const RESOLUTION_MS = 1_000;
+export const RESOLUTION_MS = 1_000;
 /** The maximum time by which a node's clock may be ahead of the API server's clock. */
 const MAX_AHEAD_MS = 2_000;
 

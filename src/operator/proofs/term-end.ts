@@ -82,7 +82,7 @@ export function verdictOnTerm(lease: Lease, facts: TermFacts): TermVerdict | und
     renewedAt,
     latency: LATENCY_MS,
     serverTime: facts.serverTime,
-    silence: timeToRenew((spec?.leaseDurationSeconds ?? Infinity) * 1_000),
+    silence: timeToRenew(lease, (spec?.leaseDurationSeconds ?? Infinity) * 1_000),
   });
   const proof = { ...since.end, holder, acquireTime, renewTime };
   return judgement && { ...judgement, proof };

@@ -1,6 +1,8 @@
 import { isFree } from '../../../protocol/election-lease.ts';
 import { leaderPodOf } from '../../../protocol/leader-pod.ts';
 import { ENABLED, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { isMissing } from '../../../kube/outcome.ts';
+import { bodyOf, type Context } from '../../context.ts';
 
 /** Label on a Lease or namespace that says whether the operator may release the Leases of dead leaders. */
 const RECLAIM_LABEL = 'leasehold.dev/reclaim';
@@ -16,6 +18,20 @@ export function reclaimPolicy(
 ): ReclaimPolicy {
   const choice = labels?.[RECLAIM_LABEL];
   return choice === ENABLED || choice === DISABLED ? choice : inherited;
+}
+
+/** Reads the policy of a namespace. Reports a failure, and returns undefined. */
+export async function readReclaimPolicy(
+  context: Context,
+  namespace: string,
+  signal: AbortSignal,
+): Promise<ReclaimPolicy | undefined> {
+  type Namespace = { metadata?: { labels?: Record<string, string> } };
+  const path = `/api/v1/namespaces/${namespace}`;
+  const read = await context.requests.request<Namespace>({ method: 'GET', path, signal });
+  if (isMissing(read)) return 'default';
+  const body = bodyOf(context, read, `read namespace ${namespace}`, signal);
+  return body && reclaimPolicy(body.metadata?.labels);
 }
 
 /** Whether the Lease is an election with a leader, and its policy permits a release. */

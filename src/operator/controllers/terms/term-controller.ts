@@ -1,6 +1,5 @@
 import { collect } from '../../../kube/informer/collection.ts';
 import { compareAndSwap } from '../../../kube/lease/compare-and-swap.ts';
-import { isMissing } from '../../../kube/outcome.ts';
 import { isFree, released } from '../../../protocol/election-lease.ts';
 import { leaderPodOf } from '../../../protocol/leader-pod.ts';
 import { ENABLED, microTime, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
@@ -15,7 +14,12 @@ import type { KnownPods } from '../../proofs/holder-identity.ts';
 import { verdictOnTerm, type TermEnd, type TermVerdict } from '../../proofs/term-end.ts';
 import { RateLimiter } from '../../rate-limiter.ts';
 import { WorkQueue } from '../../work-queue.ts';
-import { isReclaimable, reclaimPolicy, type ReclaimPolicy } from './reclaim-policy.ts';
+import {
+  isReclaimable,
+  readReclaimPolicy,
+  reclaimPolicy,
+  type ReclaimPolicy,
+} from './reclaim-policy.ts';
 
 const RATE = { burst: 100, perSecond: 100 };
 
@@ -73,7 +77,7 @@ export class TermController implements Controller<string> {
   async reconcile(namespace: string, signal: AbortSignal): Promise<boolean> {
     const { clock, pods, report } = this.#context;
     const startedAt = clock.now();
-    const policy = await this.#policyOf(namespace, signal);
+    const policy = await readReclaimPolicy(this.#context, namespace, signal);
     if (policy === undefined) return false;
     const isInScope = ({ metadata }: Lease): boolean =>
       !this.#only || this.#only.name === metadata.name;
@@ -159,15 +163,6 @@ export class TermController implements Controller<string> {
     const listed = await collect(requests, { path }, observedPod, signal);
     const body = bodyOf(this.#context, listed, `list Pods in namespace ${namespace}`, signal);
     return body && pods.known(namespace, body.items);
-  }
-
-  async #policyOf(namespace: string, signal: AbortSignal): Promise<ReclaimPolicy | undefined> {
-    type Namespace = { metadata?: { labels?: Record<string, string> } };
-    const path = `/api/v1/namespaces/${namespace}`;
-    const read = await this.#context.requests.request<Namespace>({ method: 'GET', path, signal });
-    if (isMissing(read)) return 'default';
-    const body = bodyOf(this.#context, read, `read namespace ${namespace}`, signal);
-    return body && reclaimPolicy(body.metadata?.labels);
   }
 }
 
