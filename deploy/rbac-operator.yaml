@@ -30,6 +30,22 @@ rules:
     resources: [leases]
     verbs: [settle]
 ---
+# Checks whether a holder's node is out of service. With Pod locks, also whether a Pod may use a lock in another
+# namespace, and whether a holder's namespace was deleted.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: 'leasehold-operator-reviews'
+  labels:
+    app.kubernetes.io/name: 'leasehold'
+    app.kubernetes.io/instance: 'leasehold'
+    app.kubernetes.io/version: '0.3.0'
+    app.kubernetes.io/component: operator
+rules:
+  - apiGroups: ['']
+    resources: [nodes]
+    verbs: [get]
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -45,6 +61,24 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: 'leasehold-operator'
+subjects:
+  - kind: ServiceAccount
+    name: 'leasehold-operator'
+    namespace: 'leasehold'
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: 'leasehold-operator-reviews'
+  labels:
+    app.kubernetes.io/name: 'leasehold'
+    app.kubernetes.io/instance: 'leasehold'
+    app.kubernetes.io/version: '0.3.0'
+    app.kubernetes.io/component: operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: 'leasehold-operator-reviews'
 subjects:
   - kind: ServiceAccount
     name: 'leasehold-operator'

@@ -4,8 +4,11 @@ nameOverride: ''
 fullnameOverride: ''
 # Namespace of the operator. Default: the release's namespace.
 namespaceOverride: ''
-# Extra labels of all objects, except the operator's election Lease.
+# Extra labels of all objects, and of the Leases and Events that the operator and lock servers create. The operator's
+# election Lease gets them only with `operator.createLease=false`.
 commonLabels: {}
+# The same for annotations.
+commonAnnotations: {}
 # Extra manifests to install. They may contain Helm templates.
 extraObjects: []
 

@@ -25,6 +25,18 @@ spec:
                   valueFrom:
                     fieldRef:
                       fieldPath: metadata.annotations['leasehold.dev/sidecar-metrics-port']
+                - name: LEASEHOLD_SIDECAR_TTL
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['leasehold.dev/sidecar-ttl']
+                - name: LEASEHOLD_LABELS
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['leasehold.dev/lease-labels']
+                - name: LEASEHOLD_ANNOTATIONS
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['leasehold.dev/lease-annotations']
                 - name: LEASEHOLD_POD_UID
                   valueFrom:
                     fieldRef:

@@ -41,6 +41,16 @@
   annotations:
     summary: '{{ $value | humanizePercentage }} of the requests of the leasehold operator fail'
     description: The API server is unreachable or overloaded. Applications use the same API server, and may lose their locks if this continues.
+- alert: LeaseholdRenewalsSlow
+  expr: |-
+    sum by (namespace, job) (rate(leasehold_renewal_seconds_sum{kind="term"}[2m]))
+      / sum by (namespace, job) (rate(leasehold_renewal_seconds_count{kind="term"}[2m])) > 1
+  for: 2m
+  labels:
+    severity: warning
+  annotations:
+    summary: The API server takes {{ $value | humanizeDuration }} to renew a Lease
+    description: With the default TTL, leaders lose their terms at 5 s per write, and holders their locks at 6 s. Check the latency of etcd and of admission webhooks.
 - alert: LeaseholdOperatorFailing
   expr: max by (namespace, job) (rate(leasehold_failures_total[5m])) > 0.05
   for: 15m

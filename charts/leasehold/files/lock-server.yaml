@@ -5,7 +5,7 @@ namespace: ''
 # Number of servers: two or more. Each owns some partitions of the locks. Set it to `null` if an autoscaler manages it.
 replicas: 3
 # How long the other servers wait for a server that stops renewing, in whole seconds.
-ttl: 5s
+ttl: 15s
 # Enables verbose logging.
 verbose: false
 # Resources of the container.

@@ -29,7 +29,7 @@ failureThreshold: 6
 ` }}
 {{- $root := .root }}
 {{- $selector := .selector }}
-{{- $env := .env }}
+{{- $env := concat .env (include "leasehold.commonEnv" $root | fromYamlArray) }}
 {{- with .values -}}
 apiVersion: apps/v1
 kind: Deployment
@@ -38,10 +38,7 @@ metadata:
   namespace: {{ $.namespace | quote }}
   labels:
     {{- $.labels | nindent 4 }}
-  {{- with include "leasehold.texts" .deploymentAnnotations }}
-  annotations:
-    {{- . | nindent 4 }}
-  {{- end }}
+  {{- include "leasehold.annotations" (list $root .deploymentAnnotations) }}
 spec:
   {{- $replicas := .replicas }}
   {{- if kindIs "invalid" $replicas }}
@@ -77,7 +74,7 @@ spec:
         {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: {{ $.container | quote }}
-        {{- with include "leasehold.texts" .podAnnotations }}
+        {{- with include "leasehold.texts" (merge (dict) (.podAnnotations | default dict) ($root.Values.commonAnnotations | default dict)) }}
         {{- . | nindent 8 }}
         {{- end }}
     spec:

@@ -48,6 +48,29 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- include "leasehold.texts" (merge (dict) (last . | default dict) $common) -}}
 {{- end -}}
 
+{{/* The `annotations` of an object, if it has any: a list of the root and the object's own, which win over commonAnnotations. */}}
+{{- define "leasehold.annotations" -}}
+{{- $common := (first .).Values.commonAnnotations | default dict -}}
+{{- with include "leasehold.texts" (merge (dict) (last . | default dict) $common) }}
+  annotations:
+    {{- . | nindent 4 }}
+{{- end }}
+{{- end -}}
+
+{{/* The entries of `env` by which a program adds the common labels and annotations to the Leases and Events that it creates. */}}
+{{- define "leasehold.commonEnv" -}}
+{{- range $variable, $values := dict "LEASEHOLD_LABELS" .Values.commonLabels "LEASEHOLD_ANNOTATIONS" .Values.commonAnnotations }}
+{{- $pairs := dict }}
+{{- range $key, $value := include "leasehold.texts" $values | fromYaml }}
+{{- if not (regexMatch "(^|[.])leasehold[.]dev/" $key) }}{{ $_ := set $pairs $key $value }}{{ end }}
+{{- end }}
+{{- with $pairs }}
+- name: {{ $variable }}
+  value: {{ toJson . | replace "$" "$$" | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* Of the operator's Pods: these never change, as a Deployment's selector cannot. */}}
 {{- define "leasehold.operatorSelector" -}}
 app.kubernetes.io/name: {{ include "leasehold.name" . | quote }}
@@ -100,9 +123,8 @@ nothing with `helm template` and Argo CD, where lookups find nothing.
 {{/* Annotations of what stays after an uninstall: for Helm, and for Argo CD. */}}
 {{- define "leasehold.keep" -}}
 {{- if ne (toString .Values.rbac.keep) "false" -}}
-annotations:
-  helm.sh/resource-policy: keep
-  argocd.argoproj.io/sync-options: Prune=false,Delete=false
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
 {{- end -}}
 {{- end -}}
 

@@ -28,6 +28,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: {{ $type }}AdmissionPolicyBinding
 metadata:
   name: {{ $name | quote }}
+  {{- include "leasehold.annotations" (list $root nil) }}
   labels:
     {{- include "leasehold.operatorLabels" $root | nindent 4 }}
 spec:
@@ -51,6 +52,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: {{ $type }}AdmissionPolicy
 metadata:
   name: {{ $name | quote }}
+  {{- include "leasehold.annotations" (list $root nil) }}
   labels:
     {{- include "leasehold.operatorLabels" $root | nindent 4 }}
 {{- end -}}

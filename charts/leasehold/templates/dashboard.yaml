@@ -11,10 +11,7 @@ metadata:
     {{- with include "leasehold.moreLabels" (list $ .labels) }}
     {{- . | nindent 4 }}
     {{- end }}
-  {{- with include "leasehold.texts" .annotations }}
-  annotations:
-    {{- . | nindent 4 }}
-  {{- end }}
+  {{- include "leasehold.annotations" (list $ .annotations) }}
 data:
   {{- if $.Values.operator.enabled }}
   leasehold.json: |

@@ -4,6 +4,7 @@ apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
   name: {{ include "leasehold.uniqueName" (list $ "") | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" $ | nindent 4 }}
     app.kubernetes.io/component: flow-control
@@ -24,6 +25,7 @@ apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
   name: {{ include "leasehold.uniqueName" (list $ "") | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" $ | nindent 4 }}
     app.kubernetes.io/component: flow-control

@@ -18,6 +18,9 @@
 {{- $object := fromYaml . }}
 {{- $labels := include "leasehold.labels" $ | fromYaml }}
 {{- $_ := set $object.metadata "labels" (set $labels "app.kubernetes.io/component" "guard") }}
+{{- with include "leasehold.annotations" (list $ $object.metadata.annotations) | fromYaml }}
+{{- $_ := set $object.metadata "annotations" .annotations }}
+{{- end }}
 ---
 {{ toYaml $object }}
 {{- end }}

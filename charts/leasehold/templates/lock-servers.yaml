@@ -33,6 +33,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ .fullname | quote }}
   namespace: {{ .namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- $labels | nindent 4 }}
 spec:
@@ -51,10 +52,7 @@ metadata:
   namespace: {{ .namespace | quote }}
   labels:
     {{- $labels | nindent 4 }}
-  {{- with include "leasehold.texts" .serviceAccountAnnotations }}
-  annotations:
-    {{- . | nindent 4 }}
-  {{- end }}
+  {{- include "leasehold.annotations" (list $ .serviceAccountAnnotations) }}
 {{- end }}
 {{- if ne (toString $.Values.rbac.create) "false" }}
 ---
@@ -63,6 +61,7 @@ kind: Role
 metadata:
   name: {{ .fullname | quote }}
   namespace: {{ .namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- $labels | nindent 4 }}
 rules:
@@ -75,6 +74,7 @@ kind: RoleBinding
 metadata:
   name: {{ .fullname | quote }}
   namespace: {{ .namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- $labels | nindent 4 }}
 roleRef:
@@ -93,6 +93,7 @@ kind: NetworkPolicy
 metadata:
   name: {{ .fullname | quote }}
   namespace: {{ .namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- $labels | nindent 4 }}
 spec:

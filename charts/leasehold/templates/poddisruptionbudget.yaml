@@ -4,6 +4,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ include "leasehold.operator" . | quote }}
   namespace: {{ include "leasehold.namespace" . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 spec:

@@ -6,6 +6,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "leasehold.uniqueName" (list $ "-servers" $namespace) | quote }}
   namespace: {{ $namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.chartLabels" $ | nindent 4 }}
     app.kubernetes.io/component: lock-server

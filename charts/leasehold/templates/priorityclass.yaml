@@ -4,6 +4,7 @@ apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
   name: {{ include "leasehold.priorityClass" . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 value: {{ .Values.operator.priorityClass.value | int64 }}

@@ -13,6 +13,7 @@ kind: PrometheusRule
 metadata:
   name: {{ include "leasehold.operator" $ | quote }}
   namespace: {{ include "leasehold.namespace" $ | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.chartLabels" $ | nindent 4 }}
     app.kubernetes.io/component: operator

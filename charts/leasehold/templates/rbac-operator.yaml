@@ -7,6 +7,7 @@ kind: Role
 metadata:
   name: {{ printf "%s-election" $name | quote }}
   namespace: {{ include "leasehold.namespace" . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 rules:
@@ -19,6 +20,7 @@ kind: RoleBinding
 metadata:
   name: {{ printf "%s-election" $name | quote }}
   namespace: {{ include "leasehold.namespace" . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 roleRef:
@@ -37,6 +39,7 @@ kind: Role
 metadata:
   name: {{ $name | quote }}
   namespace: {{ . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" $ | nindent 4 }}
 rules:
@@ -47,6 +50,7 @@ kind: RoleBinding
 metadata:
   name: {{ $name | quote }}
   namespace: {{ . | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" $ | nindent 4 }}
 roleRef:
@@ -65,8 +69,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name | quote }}
-  annotations:
-    argocd.argoproj.io/sync-wave: '-1'
+  {{- include "leasehold.annotations" (list $ (dict "argocd.argoproj.io/sync-wave" "-1")) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 rules:
@@ -76,8 +79,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $name | quote }}
-  annotations:
-    argocd.argoproj.io/sync-wave: '-1'
+  {{- include "leasehold.annotations" (list $ (dict "argocd.argoproj.io/sync-wave" "-1")) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 roleRef:
@@ -94,27 +96,28 @@ Only a ClusterRole can grant this. `rbac.roles=false` together with `operator.na
 ClusterRoles.
 */}}
 {{- $watched := len (.Values.operator.namespaces | default list) }}
-{{- if and .Values.operator.podLocks (or (eq $watched 0) .Values.rbac.roles) }}
+{{- if or (eq $watched 0) .Values.rbac.roles }}
 {{- $name := include "leasehold.uniqueName" (list . "-operator-reviews") }}
 ---
-# Pod locks: checks whether a Pod may use a lock in another namespace, whether a holder's namespace was deleted, and
-# whether its node is out of service.
+# Checks whether a holder's node is out of service. With Pod locks, also whether a Pod may use a lock in another
+# namespace, and whether a holder's namespace was deleted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 rules:
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get]
-  {{- if ne $watched 1 }}
+  {{- if and .Values.operator.podLocks (ne $watched 1) }}
   - apiGroups: [authorization.k8s.io]
     resources: [subjectaccessreviews]
     verbs: [create]
   {{- end }}
-  {{- if gt $watched 0 }}
+  {{- if and .Values.operator.podLocks (gt $watched 0) }}
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [get]
@@ -124,6 +127,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $name | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 roleRef:

@@ -7,7 +7,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ printf "%s-application" $name | quote }}
-  {{- with include "leasehold.keep" . }}{{ . | nindent 2 }}{{ end }}
+  {{- include "leasehold.annotations" (list $ (include "leasehold.keep" $ | fromYaml)) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: application
@@ -24,7 +24,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ printf "%s-viewer" $name | quote }}
-  {{- with include "leasehold.keep" . }}{{ . | nindent 2 }}{{ end }}
+  {{- include "leasehold.annotations" (list $ (include "leasehold.keep" $ | fromYaml)) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: viewer
@@ -48,7 +48,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ printf "%s-repair" $name | quote }}
-  {{- with include "leasehold.keep" . }}{{ . | nindent 2 }}{{ end }}
+  {{- include "leasehold.annotations" (list $ (include "leasehold.keep" $ | fromYaml)) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: repair
@@ -71,7 +71,7 @@ kind: RoleBinding
 metadata:
   name: {{ printf "%s-application" $name | quote }}
   namespace: {{ .namespace | quote }}
-  {{- with include "leasehold.keep" $ }}{{ . | nindent 2 }}{{ end }}
+  {{- include "leasehold.annotations" (list $ (include "leasehold.keep" $ | fromYaml)) }}
   labels:
     {{- include "leasehold.labels" $ | nindent 4 }}
     app.kubernetes.io/component: application

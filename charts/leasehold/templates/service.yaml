@@ -7,10 +7,7 @@ metadata:
   namespace: {{ include "leasehold.namespace" . | quote }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
-  {{- with include "leasehold.texts" .Values.metrics.serviceAnnotations }}
-  annotations:
-    {{- . | nindent 4 }}
-  {{- end }}
+  {{- include "leasehold.annotations" (list $ .Values.metrics.serviceAnnotations) }}
 spec:
   # Each replica is asked by itself.
   clusterIP: None

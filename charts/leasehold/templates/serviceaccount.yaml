@@ -6,8 +6,5 @@ metadata:
   namespace: {{ include "leasehold.namespace" . | quote }}
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
-  {{- with include "leasehold.texts" .Values.operator.serviceAccountAnnotations }}
-  annotations:
-    {{- . | nindent 4 }}
-  {{- end }}
+  {{- include "leasehold.annotations" (list $ .Values.operator.serviceAccountAnnotations) }}
 {{- end }}

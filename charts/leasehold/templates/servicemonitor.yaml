@@ -9,6 +9,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ include "leasehold.uniqueName" (list $ "-operator" $namespace) | quote }}
   namespace: {{ $namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.chartLabels" $ | nindent 4 }}
     app.kubernetes.io/component: operator

@@ -22,6 +22,17 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.annotations['leasehold.dev/sidecar-metrics-port']
+            # Without the annotation, the TTL of locks and elections is 15s.
+            - name: LEASEHOLD_SIDECAR_TTL
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.annotations['leasehold.dev/sidecar-ttl']" }
+            # Added to the Leases that the sidecar creates.
+            - name: LEASEHOLD_LABELS
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.annotations['leasehold.dev/lease-labels']" }
+            - name: LEASEHOLD_ANNOTATIONS
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.annotations['leasehold.dev/lease-annotations']" }
             - name: LEASEHOLD_POD_UID
               valueFrom: { fieldRef: { fieldPath: metadata.uid } }
             # With hostNetwork these two are equal. The sidecar then requires the Pod's UID in each URL.

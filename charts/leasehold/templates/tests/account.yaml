@@ -6,6 +6,7 @@ kind: ServiceAccount
 metadata:
   name: {{ $name | quote }}
   namespace: {{ .Release.Namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: test
@@ -15,6 +16,7 @@ kind: RoleBinding
 metadata:
   name: {{ $name | quote }}
   namespace: {{ .Release.Namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: test
@@ -33,6 +35,7 @@ kind: NetworkPolicy
 metadata:
   name: {{ $name | quote }}
   namespace: {{ .Release.Namespace | quote }}
+  {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" . | nindent 4 }}
     app.kubernetes.io/component: test

@@ -33,12 +33,8 @@ metadata:
     {{- with include "leasehold.moreLabels" (list $ ($.Values.testPod).labels) }}
     {{- . | nindent 4 }}
     {{- end }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
-    {{- with include "leasehold.texts" ($.Values.testPod).annotations }}
-    {{- . | nindent 4 }}
-    {{- end }}
+  {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
+  {{- include "leasehold.annotations" (list $ (merge (dict) (($.Values.testPod).annotations | default dict) $hook)) }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 120
