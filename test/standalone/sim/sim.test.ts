@@ -5,6 +5,7 @@ import { simulate } from './simulate.ts';
 
 const SCENARIOS = [
   ...DEFAULT_SCENARIOS.map(({ name }) => name),
+  'availability',
   'operator',
   'pod-locks',
   'jobs',

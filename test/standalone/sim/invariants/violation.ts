@@ -28,11 +28,11 @@ export type Invariant =
   | 'diagnosis'
   /** An election counts each change of leader exactly once. */
   | 'transitions'
-  /** No client of a lock server loses a lock while no faults are injected. */
+  /** No holder loses a lock or term while the faults, if any, are within the documented limits. */
   | 'lost'
   /** Every waiter gets its lock after the faults have stopped. */
   | 'stuck'
-  /** No operation fails permanently because a restarted API server briefly responds with 403. */
+  /** No operation fails permanently because the API server briefly responds with 403. */
   | 'gave-up'
   /** A holder notices when an administrator takes its lock away. */
   | 'steal-unnoticed'

@@ -1,4 +1,5 @@
 import type { Scenario } from '../scenario.ts';
+import { availability } from './availability.ts';
 import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
@@ -10,6 +11,7 @@ import { shared } from './shared.ts';
 
 /** Scenarios that run only if they are selected by name. */
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
+  availability,
   doubt,
   jobs,
   limits,

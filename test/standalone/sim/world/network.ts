@@ -22,6 +22,8 @@ export interface SentRequest {
   readonly verb: Verb;
   readonly name: string;
   readonly body: Lease | LeasePatch | object | undefined;
+  /** Whether the request opens a new connection, because an earlier one has no response. */
+  isHedge?: boolean | undefined;
   /** The server's result, set as soon as the server has handled the request. */
   result?: Outcome<unknown>;
   /** The fault that was injected into the request, if any. */
@@ -43,7 +45,8 @@ export type Fault =
    * `lands` is the delay until the request is applied, both in ms.
    */
   | { kind: 'late'; after: number; lands: number }
-  | { kind: 'slow'; there: number; back: number };
+  /** With `isDropped`, the server does not apply the request if the client has given up by then, as behind a slow webhook. */
+  | { kind: 'slow'; there: number; back: number; isDropped?: boolean };
 
 interface Limits {
   readonly deadline: number;
@@ -142,6 +145,7 @@ class RoundTrip<T> {
     const arrive = (there: number, back: number | undefined): void => {
       world.time.schedule(leaves + there, () => {
         if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
+        if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
         const outcome = this.#outcomeOf(request, serve);
         request.result = outcome;
         world.landed(request);

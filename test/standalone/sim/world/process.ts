@@ -45,6 +45,7 @@ import type { World } from './world.ts';
 export interface ProcessOptions {
   /** The session TTL in seconds; 15 by default. */
   readonly ttl?: number;
+  readonly requestTimeout?: number;
   readonly announcer?: Announcer;
   /** The application's event handler. */
   readonly onEvent?: Observer;
@@ -110,7 +111,7 @@ export class VirtualProcess {
     this.host.skew = options.skew ?? 0;
     this.host.stallHook = () => world.hesitation?.() ?? 0;
     this.requests = options.connect?.(this.host) ?? new SimulatedRequests(world, this.host, name);
-    this.api = leaseApi(this.requests, 'default', DEADLINE_MS);
+    this.api = leaseApi(this.requests, 'default', options.requestTimeout ?? DEADLINE_MS);
     const observe = (event: LeaseholdEvent): void => {
       this.#observe(event);
       options.onEvent?.(event);

@@ -37,7 +37,7 @@ export const sessions: Rules = {
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
   'renewal-without-version': {
-    rule: 'Every third of the TTL the process sends a PUT with `uid`, `resourceVersion`',
+    rule: 'The process sends a PUT with `uid`, `resourceVersion`',
     without:
       'The owner of a revoked session gets no conflict, so it does not notice the revocation, and holds its locks beside the next holders.',
     file: 'src/session/keep-alive.ts',
