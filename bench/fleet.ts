@@ -43,9 +43,9 @@ const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
     return fleet.costs('hourly', 'that lock once an hour', 120);
   },
   hold15: (fleet) => holding(fleet, 15),
-  hold60: (fleet) => holding(fleet, 60),
-  async hold300(fleet) {
-    const figures = await holding(fleet, 300);
+  hold300: (fleet) => holding(fleet, 300),
+  async hold1500(fleet) {
+    const figures = await holding(fleet, 1_500);
     await fleet.callAll('release');
     await sleep(idleSeconds * 1_000);
     return [...figures, ...(await fleet.costs('idle', 'that have locked before', 100, 0))];
@@ -104,8 +104,8 @@ export async function measure(): Promise<Figure[]> {
 async function holding(fleet: Fleet, ttl: number): Promise<Figure[]> {
   const name = `hold${String(ttl)}`;
   const start = await fleet.hold(name, `${String(ttl)}s`);
-  // Measure for at least one renewal interval, which is a third of the TTL.
-  const seconds = Math.max(40, ttl / 3);
+  // Measure for a whole number of renewal intervals.
+  const seconds = Math.max(40, ttl / 15);
   const costs = await fleet.costs(name, `that hold a lock, TTL ${String(ttl)} s`, seconds);
   return [start, ...costs, await fleet.lost(name)];
 }

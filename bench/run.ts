@@ -35,6 +35,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'each holder and each failure on two real nodes, compared with PostgreSQL, client-go and redlock (needs Linux, root, PostgreSQL, Redis, Python, a JDK and Maven)',
     () => import('./failover/measure.ts'),
   ],
+  'control-plane': [
+    'a slow and a stopped API server, compared with client-go; further arguments select scenarios, and `nodes` needs Linux and root',
+    () => import('./control-plane/measure.ts'),
+  ],
   pods: [
     'a rolling update and the death of a lock server, on a real node (needs Linux and root)',
     () => import('./pods.ts'),

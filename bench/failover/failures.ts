@@ -7,7 +7,6 @@ import {
   type TwoNodes,
   untilUnreachable,
 } from '../../harness/pods/two-nodes.ts';
-import { hostProcess } from '../proc.ts';
 import type { Row } from './rows.ts';
 
 const SIGNAL_FAILURES = ['process', 'sigterm', 'container'] as const;
@@ -22,7 +21,7 @@ const JITTER_MS = 500;
 
 export interface Sample {
   readonly holder: string;
-  readonly failure: SignalFailure | 'node';
+  readonly failure: SignalFailure | 'node' | 'outage';
   /** The time until the successor worked. Infinite if it was still waiting at the end of the run. */
   readonly ms: number;
 }
@@ -41,10 +40,11 @@ export async function* signalFailures(
   cluster: TwoNodes,
   rows: readonly Row[],
   samples: number,
+  failures: readonly SignalFailure[] = SIGNAL_FAILURES,
 ): AsyncGenerator<Sample> {
   let { leading: from, standby: to } = await cluster.nodes();
   let held = await Promise.all(rows.map((row) => hold(cluster, row, from)));
-  for (const failure of Array.from({ length: samples }, () => SIGNAL_FAILURES).flat()) {
+  for (const failure of Array.from({ length: samples }, () => failures).flat()) {
     const pairs = await addWaiters(held, to);
     const failovers: Promise<Sample>[] = [];
     for (const pair of pairs) {
@@ -87,6 +87,24 @@ export async function* nodeLoss(
   }
 }
 
+/** Kills the container of each row's holder while the API server is stopped. The time counts from its start. */
+export async function* killsInOutage(
+  cluster: TwoNodes,
+  rows: readonly Row[],
+  outageMs: number,
+): AsyncGenerator<Sample> {
+  const { leading, standby } = await cluster.nodes();
+  const held = await Promise.all(rows.map((row) => hold(cluster, row, standby)));
+  const pairs = await addWaiters(held, leading);
+  const targets = await Promise.all(pairs.map(({ lock, holder }) => lock.hostProcess(holder)));
+  await cluster.apiServer.end();
+  for (const target of targets) process.kill(target, 'SIGKILL');
+  await sleep(outageMs);
+  const startedAt = Date.now();
+  await cluster.apiServer.start();
+  yield* await Promise.all(pairs.map((pair) => failover(pair, 'outage', startedAt)));
+}
+
 async function hold(
   { directory }: TwoNodes,
   { world, kind, optsIn }: Row,
@@ -112,13 +130,11 @@ async function deleteHolders(held: readonly Held[]): Promise<void> {
 
 /** Sends the signal from the host, and returns when it was sent. */
 async function signal({ lock, holder }: Held, failure: SignalFailure): Promise<number> {
-  const container = (await lock.world.pod(holder)).status.containerStatuses?.[0]?.containerID;
-  if (container === undefined) throw new Error(`Pod ${holder} has no container`);
-  let target = hostProcess(container, 1);
+  let target = await lock.hostProcess(holder);
   if (failure === 'process') {
     // A program that reports no PID is the only child of PID 1.
     const { pid } = await lock.untilHolds(holder);
-    target = pid === 0 ? childOf(target) : hostProcess(container, pid);
+    target = pid === 0 ? childOf(target) : await lock.hostProcess(holder, pid);
   }
   const sentAt = Date.now();
   process.kill(target, failure === 'sigterm' ? 'SIGTERM' : 'SIGKILL');

@@ -6,7 +6,7 @@ import { PARTITIONS } from '../../src/lock-server/server/messages.ts';
 import { childOf } from '../../harness/process/program.ts';
 import { beginOrders, longestWait } from '../../harness/pods/orders.ts';
 import type { World } from '../../harness/pods/world.ts';
-import { hostProcess } from '../proc.ts';
+import { hostProcess } from '../../harness/node/host-process.ts';
 import type { Figure } from '../report.ts';
 import { median } from '../../harness/util/statistics.ts';
 
@@ -62,7 +62,7 @@ const deaths: readonly Death[] = [
  * of locks per second.
  */
 export async function serverDeaths(world: World, rounds: number): Promise<Figure[]> {
-  await beginOrders(world);
+  await beginOrders(world, 'lockServers[0].ttl=5s');
   const waits = deaths.map((): number[] => []);
   for (let round = 0; round < rounds; round += 1) {
     const [pod = ''] = await untilBalanced(world);

@@ -49,7 +49,8 @@ export class Servers implements AsyncDisposable {
   /** Starts a server, and resolves when clients can connect to it. */
   async add(): Promise<void> {
     const environment = Object.entries(await this.#site.podEnvironment());
-    const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
+    // Redis Sentinel, a peer in the failover benchmarks, also detects a failure after 5 s.
+    const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1', '--ttl', '5s'];
     const server = await SupervisedProcess.start({
       command: 'env',
       arguments: [

@@ -14,6 +14,8 @@ export interface ElectorOptions {
   readonly renewDeadlineMilliseconds?: number;
   /** Default: 2,000. */
   readonly retryPeriodMilliseconds?: number;
+  /** Default: none, as in client-go. controller-runtime uses half of the renew deadline. */
+  readonly requestTimeoutMilliseconds?: number;
   /** Default: false, as in client-go. */
   readonly releaseOnCancel?: boolean;
 }
@@ -35,6 +37,7 @@ export async function startElector(options: ElectorOptions): Promise<Elector> {
     'lease-duration': toGoDuration(options.leaseDurationMilliseconds),
     'renew-deadline': toGoDuration(options.renewDeadlineMilliseconds),
     'retry-period': toGoDuration(options.retryPeriodMilliseconds),
+    'request-timeout': toGoDuration(options.requestTimeoutMilliseconds),
     'release-on-cancel': String(options.releaseOnCancel ?? false),
   };
   const process = await SupervisedProcess.start({
@@ -72,6 +75,11 @@ export class Elector {
     });
     // Ignore the error from writing a command to a process that has just exited.
     stdin.on('error', () => undefined);
+  }
+
+  /** The events so far, oldest first. */
+  get events(): readonly ElectorEvent[] {
+    return this.#events;
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { ApiServer } from '../cluster/api-server.ts';
 import { type LocalNode, type NodeCluster, startNodes } from '../node/node.ts';
 import { installOperator, leadingOperator } from './operator.ts';
 import type { E2eEnvironment } from './surroundings.ts';
@@ -6,6 +7,7 @@ import { World } from './world.ts';
 /** A cluster of two nodes, with the chart and Pod locks in one namespace. */
 export interface TwoNodes extends AsyncDisposable, Pick<NodeCluster, 'network' | 'directory'> {
   readonly world: World;
+  readonly apiServer: ApiServer;
   /** Returns the node that runs the leading operator, and the other node. */
   nodes(): Promise<{ readonly leading: LocalNode; readonly standby: LocalNode }>;
 }
@@ -31,6 +33,7 @@ export async function startTwoNodes(
   const running = cleanup.move();
   return {
     world,
+    apiServer: cluster.apiServers[0],
     network,
     directory,
     async nodes() {

@@ -57,12 +57,14 @@ func run() error {
 	renewDeadline := flag.Duration("renew-deadline", 10*time.Second, "see client-go")
 	retryPeriod := flag.Duration("retry-period", 2*time.Second, "see client-go")
 	releaseOnCancel := flag.Bool("release-on-cancel", false, "see client-go")
+	requestTimeout := flag.Duration("request-timeout", 0, "timeout of each request; controller-runtime sets half of the renew deadline")
 	flag.Parse()
 
 	config, err := clientcmd.BuildConfigFromFlags("", *kubeconfig)
 	if err != nil {
 		return err
 	}
+	config.Timeout = *requestTimeout
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hostProcess } from '../../node/host-process.ts';
 import type { LocalNode } from '../../node/node.ts';
 import { eventually } from '../../process/program.ts';
 import { type Line, lineOf } from '../pod-logs.ts';
@@ -57,6 +58,13 @@ export class ContendedLock {
     const pods = pod === undefined ? this.#pods : [pod];
     const lines = await Promise.all(pods.map((name) => this.#read(name)));
     return lines.flat().filter(({ event }) => event === 'holds');
+  }
+
+  /** Returns the PID on this machine of a process in the Pod's main container. */
+  async hostProcess(pod: string, pid = 1): Promise<number> {
+    const container = (await this.world.pod(pod)).status.containerStatuses?.[0]?.containerID;
+    if (container === undefined) throw new Error(`Pod ${pod} has no container`);
+    return hostProcess(container, pid);
   }
 
   async #addPod(node: LocalNode): Promise<string> {

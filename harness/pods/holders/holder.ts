@@ -1,12 +1,13 @@
 /**
- * `holder.ts lock|election|job|server` acquires the lock named in LOCK with default settings, and records ten times a
- * second that it holds it. After a loss it requests the lock again.
+ * `holder.ts lock|election|job|shard|server` acquires the lock named in LOCK, and records ten times a second that it
+ * holds it. All settings but TTL are the defaults. After a loss it requests the lock again.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'leasehold';
+import { connect, type Duration } from 'leasehold';
 
 const name = process.env.LOCK ?? '';
-const leasehold = await connect();
+const options = process.env.TTL ? { ttl: process.env.TTL as Duration } : {};
+const leasehold = await connect(options);
 
 async function work(held: { readonly valid: boolean; readonly fence: bigint }): Promise<void> {
   // The time is read first: a hold that is valid afterwards was valid then.
@@ -20,11 +21,12 @@ async function work(held: { readonly valid: boolean; readonly fence: bigint }): 
 
 const run = {
   lock: () => leasehold.lock(name).run(work),
-  election: () => leasehold.election(name).run(work),
+  election: () => leasehold.election(name, options).run(work),
   job: () => leasehold.job(name, { every: '2s', atMost: '1h' }).run(work),
+  shard: () => leasehold.shards(name, { count: 1 }).run(work),
   server: () => leasehold.server('orders').lock(name).run(work),
 }[process.argv[2] ?? ''];
-if (!run) throw new Error('the argument must be lock, election, job or server');
+if (!run) throw new Error('the argument must be lock, election, job, shard or server');
 for (;;) {
   console.log(JSON.stringify({ event: 'waiting' }));
   try {

@@ -11,6 +11,8 @@ export interface HolderKind {
   readonly name: string;
   readonly command: readonly string[];
   readonly uses?: 'sidecar' | 'pod-lock';
+  /** The TTL of its session and elections, such as `5m`. */
+  readonly ttl?: string;
   /** Maps paths in the container to paths on this machine. */
   readonly mounts?: Readonly<Record<string, string>>;
   /** Overrides fields of the Pod's spec. */
@@ -26,6 +28,7 @@ function inNode(name: string): HolderKind {
 export const LOCK = inNode('lock');
 export const ELECTION = inNode('election');
 export const JOB = inNode('job');
+export const SHARD = inNode('shard');
 /** Needs the lock server `orders`. */
 export const SERVER_LOCK = inNode('server');
 export const PYTHON: HolderKind = {
@@ -44,6 +47,10 @@ export const POD_LOCK: HolderKind = {
   uses: 'pod-lock',
   command: ['bash', 'pod-lock.sh'],
 };
+
+export function withTtl(kind: HolderKind, ttl: string): HolderKind {
+  return { ...kind, name: `${kind.name}-${ttl}`, ttl };
+}
 
 interface PodOptions {
   readonly name: string;
@@ -72,6 +79,7 @@ export function holderPod(
     command: ['sh', 'init.sh', ...kind.command],
     env: [
       { name: 'LOCK', value: lock },
+      { name: 'TTL', value: kind.ttl ?? '' },
       { name: 'FENCE', valueFrom: fence },
     ],
     resources: { requests: { cpu: '20m' } },
@@ -83,7 +91,11 @@ export function holderPod(
   };
   const isPodLock = kind.uses === 'pod-lock';
   return {
-    metadata: { name, labels: isPodLock ? { [LOCK_LABEL]: lock } : {} },
+    metadata: {
+      name,
+      labels: isPodLock ? { [LOCK_LABEL]: lock } : {},
+      annotations: { 'leasehold.dev/sidecar-ttl': kind.ttl },
+    },
     spec: {
       serviceAccountName: 'application',
       nodeSelector: { 'kubernetes.io/hostname': node },

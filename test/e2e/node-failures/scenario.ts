@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { root } from '../../../harness/helm/helm.ts';
+import type { ApiServer } from '../../../harness/cluster/api-server.ts';
 import type { LocalNode } from '../../../harness/node/node.ts';
 import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
 import { type HolderKind, SERVER_LOCK } from '../../../harness/pods/holders/kinds.ts';
@@ -15,7 +16,7 @@ import { expectDisjoint, type Turn } from '../succession.ts';
 export const SCENARIO_TIMEOUT = { timeout: 900_000 };
 
 /** A lock with its holder on the failing node, and a waiter on the other node. */
-interface Pair {
+export interface Pair {
   readonly lock: ContendedLock;
   readonly holder: string;
   readonly waiter: string;
@@ -23,6 +24,8 @@ interface Pair {
 
 interface Scenario {
   readonly world: World;
+  readonly apiServer: ApiServer;
+  readonly directory: string;
   /** The node that runs all holders and the leading operator. */
   readonly failing: LocalNode;
   readonly pairs: readonly Pair[];
@@ -35,17 +38,18 @@ interface Scenario {
 export async function startScenario(kinds: readonly HolderKind[]): Promise<Scenario> {
   const { node, ...environment } = await surroundings();
   if (!node) throw new Error('this test needs local nodes');
-  const hasServers = kinds.includes(SERVER_LOCK);
-  const values = hasServers ? ['lockServers[0].name=orders'] : [];
+  const served = kinds.find(({ command }) => command === SERVER_LOCK.command);
+  const values = served ? ['lockServers[0].name=orders'] : [];
+  if (served?.ttl) values.push(`lockServers[0].ttl=${served.ttl}`);
   const cluster = await startTwoNodes(environment, node.archives, ...values);
-  const { world, directory } = cluster;
+  const { world, apiServer, directory } = cluster;
   onTestFinished(async ({ task }) => {
     await using _ = cluster;
     if (task.result?.state !== 'fail') return;
     console.error(world.logs.text(), await world.kubectl('get', 'nodes,pods,leases', '-o', 'wide'));
   });
   const { leading, standby } = await cluster.nodes();
-  if (hasServers) {
+  if (served) {
     const servers = await Promise.all((await serverPods(world)).map((pod) => world.pod(pod)));
     expect(new Set(servers.map(({ spec }) => spec.nodeName)).size, 'nodes with a lock server').toBe(
       2,
@@ -62,6 +66,8 @@ export async function startScenario(kinds: readonly HolderKind[]): Promise<Scena
   await world.kubectl('wait', 'pod', ...holders, '--for=condition=Ready', '--timeout=150s');
   return {
     world,
+    apiServer,
+    directory,
     failing: leading,
     pairs,
     programs: pairs.filter(({ lock }) => lock.kind.uses !== 'pod-lock'),

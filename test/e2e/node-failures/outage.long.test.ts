@@ -1,0 +1,68 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
+import {
+  ELECTION,
+  GO,
+  JAVA,
+  JOB,
+  LOCK,
+  PYTHON,
+  SERVER_LOCK,
+  SHARD,
+  withTtl,
+} from '../../../harness/pods/holders/kinds.ts';
+import { taintOutOfService, untilUnreachable } from '../../../harness/pods/two-nodes.ts';
+import { expectNoOverlap, type Pair, SCENARIO_TIMEOUT, startScenario } from './scenario.ts';
+
+const TTL_MS = 300_000;
+const OUTAGE_MS = 0.7 * TTL_MS;
+/** A holder that has not renewed since the outage began has stopped by then. */
+const VALIDITY_MS = 0.8 * TTL_MS;
+/** The containers of these holders are killed during the outage. */
+const KILLED = [LOCK, ELECTION].map((kind) => ({ ...kind, name: `killed-${kind.name}` }));
+const KINDS = [LOCK, ELECTION, JOB, SERVER_LOCK, PYTHON, GO, JAVA, ...KILLED];
+
+async function expectReplacedBeforeExpiry(pairs: readonly Pair[], failedAt: number) {
+  for (const { lock, waiter } of pairs) {
+    const { at } = await lock.untilHolds(waiter);
+    // The last renewal was at most a fifteenth of the TTL before the failure.
+    expect(at - failedAt, lock.name).toBeLessThan((TTL_MS * 14) / 15);
+  }
+}
+
+test(
+  'with a TTL of 5 minutes, holders outlast 3.5 minutes without the API server, and dead ones are replaced before they expire',
+  SCENARIO_TIMEOUT,
+  async () => {
+    const { world, apiServer, directory, failing, pairs } = await startScenario(
+      KINDS.map((kind) => withTtl(kind, '5m')),
+    );
+    const killed = pairs.slice(-KILLED.length);
+    const healthy = pairs.slice(0, -KILLED.length);
+    // A second member could take the shard without any failure.
+    const shards = await ContendedLock.create(world, withTtl(SHARD, '5m'), directory);
+    const member = { lock: shards, holder: await shards.addHolder(failing) };
+    const targets = await Promise.all(killed.map(({ lock, holder }) => lock.hostProcess(holder)));
+
+    await apiServer.end();
+    const stoppedAt = Date.now();
+    for (const target of targets) process.kill(target, 'SIGKILL');
+    await sleep(OUTAGE_MS);
+    await apiServer.start();
+
+    for (const { lock, holder } of [...healthy, member]) {
+      await lock.untilHolds(holder, stoppedAt + VALIDITY_MS);
+      const holds = new Set((await lock.holds()).map(({ pod, fence }) => `${pod} ${fence}`));
+      expect([...holds], lock.name).toHaveLength(1);
+    }
+    await expectReplacedBeforeExpiry(killed, stoppedAt);
+
+    const lostAt = Date.now();
+    await failing.powerOff();
+    await untilUnreachable(world, failing);
+    await taintOutOfService(world, failing);
+    await expectReplacedBeforeExpiry(healthy, lostAt);
+    await expectNoOverlap(pairs);
+  },
+);
