@@ -7,6 +7,7 @@ import type { DirectRequests } from '../../../src/testing/virtual/direct-request
 import { wallTimeOf, type VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
 import type { Scrape } from './prometheus.ts';
+import { pause } from '../../../src/util/clock.ts';
 
 /** The chart's default scrape interval. */
 const SCRAPE_INTERVAL_MS = 30_000;
@@ -21,6 +22,7 @@ export interface Replica {
   readonly stop: () => void;
   /** Returns the HTTP status with which to reject a request, or undefined to let it through. */
   refuse?: (verb: string) => number | undefined;
+  updateDelayMs?: number;
 }
 
 /** A simulated cluster that runs operator replicas in virtual time. Prometheus scrapes the replicas. */
@@ -43,8 +45,9 @@ export class MonitoredWorld extends OperatorWorld {
 
   /** Starts a replica in a Pod of its own. */
   replica(pod: string): Replica {
-    const { host, requests, leasehold } = this.process(pod, '');
+    const { host, requests, leasehold, renewalObservers } = this.process(pod, '');
     const metrics = new Metrics(host);
+    renewalObservers.push(metrics.onRenewal);
     const stopping = new AbortController();
     const scraped = { metrics, host, isOver: false };
     const replica: Replica = {
@@ -108,7 +111,7 @@ export class MonitoredWorld extends OperatorWorld {
  * Wraps the API client of the replica. The wrapper counts each request in the metrics, and rejects a request if
  * `refuse` returns a status.
  */
-function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void {
+function count(replica: Replica): void {
   const { requests, metrics } = replica;
   const send = requests.request.bind(requests);
   const open = requests.openWatch.bind(requests);
@@ -116,6 +119,8 @@ function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void 
     verb: string,
     perform: () => Promise<Outcome<T>>,
   ): Promise<Outcome<T>> => {
+    if (verb === 'update' && replica.updateDelayMs)
+      await pause(replica.host, replica.updateDelayMs);
     const status = replica.refuse?.(verb);
     const outcome = status === undefined ? await perform() : rejection(status);
     metrics.countRequest(verb, codeOf(outcome));

@@ -59,6 +59,12 @@ function cut(isCut: boolean): (scene: AlertFixture) => void {
   };
 }
 
+function slow(ms: number): (scene: AlertFixture) => void {
+  return ({ leader, standby }) => {
+    leader.updateDelayMs = standby.updateDelayMs = ms;
+  };
+}
+
 function stopAll({ leader, standby }: AlertFixture): void {
   leader.stop();
   standby.stop();
@@ -192,6 +198,13 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     harmless: briefly(8, cut(true), cut(false)),
     labels: { ...OF_OPERATOR, severity: 'warning' },
     summary: '100% of the requests of the leasehold operator fail',
+  },
+  LeaseholdRenewalsSlow: {
+    fault: slow(1_500),
+    within: 5,
+    harmless: briefly(1, slow(1_500), slow(0)),
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'The API server takes 1.5s to renew a Lease',
   },
   LeaseholdOperatorFailing: {
     // Reject list requests. The operator notices this at its next periodic sweep, which starts within 5.5 minutes.

@@ -67,6 +67,29 @@ describe('the rendered chart', () => {
     }
   });
 
+  test('puts commonLabels and commonAnnotations on every object and Pod, and passes them to its programs', async () => {
+    const common = ['commonLabels.owner=billing', 'commonAnnotations.contact=$(TEAM)'];
+    const values = [...common, 'operator.createLease=false'].join();
+    const manifests = await render(...EVERYTHING, ...LOCK_SERVERS, '--set', values);
+    const metadata = { labels: { owner: 'billing' }, annotations: { contact: '$(TEAM)' } };
+    for (const manifest of manifests) {
+      const name = `${manifest.kind} ${manifest.metadata.name}`;
+      expect(manifest, name).toMatchObject({ metadata });
+      if (manifest.kind !== 'Deployment') continue;
+      expect(manifest.spec, name).toMatchObject({ template: { metadata } });
+      const { template } = manifest.spec as {
+        template: { spec: { containers: { env: object[] }[] } };
+      };
+      expect(template.spec.containers[0]?.env, name).toEqual(
+        expect.arrayContaining([
+          { name: 'LEASEHOLD_LABELS', value: '{"owner":"billing","team":"platform"}' },
+          // Kubernetes would expand $(TEAM).
+          { name: 'LEASEHOLD_ANNOTATIONS', value: '{"contact":"$$(TEAM)"}' },
+        ]),
+      );
+    }
+  });
+
   test('gives the election Lease only labels that stay constant across upgrades (the guard rejects edits of a held Lease)', async () => {
     const { metadata } = find(await render(...EVERYTHING), 'Lease', 'leasehold-operator');
     expect(metadata.labels).toEqual({

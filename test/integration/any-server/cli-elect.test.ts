@@ -3,7 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
-import { childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
+import { childrenOf, eventually, isAlive, Program } from '../../../harness/process/program.ts';
+import { timingOf } from '../../../src/protocol/renewal-timing.ts';
 
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
@@ -128,4 +129,29 @@ test('elect --http prints a one-line error if the address is in use', async () =
   server.close();
   expect(ended).toMatchObject({ code: 71, output: '' });
   expect(ended.errors).toMatch(/^leasehold: cannot listen on this address .*EADDRINUSE.*\n$/);
+});
+
+test('elect --ttl sets the lease duration and the renew deadline, and excludes their own flags', async () => {
+  const words = ['elect', 'long', '-n', fixture().namespace, '--ttl', '5m'];
+  const program = Program.start(
+    [...words, '--', 'sh', '-c', `${SHOW}; read line`],
+    fixture().environment,
+  );
+  await program.printed(/pid/);
+  const lease = await fixture().mustLease('long');
+  expect(lease.spec?.leaseDurationSeconds).toBe(300);
+  expect(timingOf(lease)).toEqual({ renewEveryMs: 2_000, validForMs: 240_000 });
+  await program.goOn();
+  const both = await fixture().run(
+    'elect',
+    'long',
+    '--ttl',
+    '5m',
+    '--renew-deadline',
+    '9s',
+    '--',
+    'true',
+  );
+  expect(both.code).toBe(64);
+  expect(both.errors).toContain("cannot be used with option '--renew-deadline");
 });

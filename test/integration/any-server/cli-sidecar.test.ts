@@ -257,3 +257,31 @@ test('a second signal terminates the sidecar immediately', async () => {
   await eventually('its end', async () => (await send('POST /locks/other', { to })).status === 503);
   expect(await to.program.end()).toMatchObject({ code: 143 });
 });
+
+describe('LEASEHOLD_SIDECAR_TTL', () => {
+  const startWith = (ttl: string, ...flags: string[]): Program =>
+    Program.start(['sidecar', '-n', fixture().namespace, '--port', '0', ...flags], {
+      ...fixture().environment,
+      LEASEHOLD_SIDECAR_TTL: ttl,
+    });
+
+  test('sets the TTL of locks and elections', async () => {
+    const program = startWith('5m');
+    const [, port = ''] = await program.printedToStderr(/127\.0\.0\.1:(\d+)\n/);
+    const to = { program, port };
+    const { status, headers } = await send('POST /elections/long?id=a', { to });
+    expect([status, headers['leasehold-ttl']]).toEqual([200, '300']);
+    expect((await fixture().mustLease('long')).spec?.leaseDurationSeconds).toBe(300);
+    await send('DELETE /elections/long?id=a', { to });
+    await program.end();
+  });
+
+  test('below 15 s needs --election-ttl, and the error says so', async () => {
+    const { code, errors } = await startWith('5s').finished;
+    expect(code).toBe(64);
+    expect(errors).toMatch(/--election-ttl\s+15s/);
+    const program = startWith('5s', '--election-ttl', '15s');
+    await program.printedToStderr(/127\.0\.0\.1:\d+\n/);
+    await program.end();
+  });
+});

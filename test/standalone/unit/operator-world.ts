@@ -10,6 +10,7 @@ import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost, wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+import type { RenewalObserver } from '../../../src/util/events.ts';
 
 const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
@@ -78,13 +79,25 @@ export class OperatorWorld {
     const host = new VirtualHost(this.time);
     const requests = new DirectRequests(this.handler, host, this.handler.tokens.ofUser(name));
     const owner = uid === '' ? undefined : { apiVersion: 'v1', kind: 'Pod', name, uid };
+    const renewalObservers: RenewalObserver[] = [];
+    const onRenewal: RenewalObserver = (renewal) => {
+      for (const observer of renewalObservers) observer(renewal);
+    };
     const leasehold = new Leasehold(
       requests,
-      { clock: host, random: Math.random, observe: () => undefined },
+      { clock: host, random: Math.random, observe: () => undefined, onRenewal },
       { namespace: NAMESPACE, identity: { name, owner, container }, ttl },
       () => undefined,
     );
-    return { name, uid, leasehold, host, requests, startedAt: wallTimeOf(this.time) };
+    return {
+      name,
+      uid,
+      leasehold,
+      host,
+      requests,
+      renewalObservers,
+      startedAt: wallTimeOf(this.time),
+    };
   }
 
   crash({ host, requests }: Pick<TestPod, 'host' | 'requests'>): void {

@@ -28,6 +28,17 @@ function settled(
  * concurrently.
  */
 describe('settle', () => {
+  it('empties a record with a finalizer instead of deleting it', () => {
+    fc.assert(
+      fc.property(lockLeases(3), deadSessions, (lease, isDead) => {
+        fc.pre(settle(parseRecord(lease), isDead).action === 'delete');
+        const metadata = { ...lease.metadata, finalizers: ['example.com/backup'] };
+        const record = settled(parseRecord({ ...lease, metadata }), isDead);
+        expect(record).toMatchObject({ holders: [], queue: [] });
+      }),
+    );
+  });
+
   it('never grants or deletes a lock while a live or unreadable holder remains', () => {
     fc.assert(
       fc.property(lockLeases(3), deadSessions, (lease, isDead) => {
