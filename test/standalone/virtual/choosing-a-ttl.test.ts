@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { renewalInterval } from '../../../src/protocol/validity.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 
 /**
@@ -35,7 +36,7 @@ describe('the TTL table in docs/operations/sizing.md', () => {
   });
 
   it.each(rows)('TTL $ttl ms: has the correct renewal rate for 1,000 processes', (row) => {
-    expect(row.renewalsPerSecond).toBe((1_000 * 3_000) / row.ttl);
+    expect(row.renewalsPerSecond).toBe((1_000 * 1_000) / renewalInterval(row.ttl));
   });
 
   it.each(rows)(
@@ -72,7 +73,8 @@ describe('the TTL table in docs/operations/sizing.md', () => {
 });
 
 function phases({ ttl }: Row): number[] {
-  return Array.from({ length: PHASES }, (_, phase) => Math.floor((phase * ttl) / 3 / PHASES));
+  const step = renewalInterval(ttl) / PHASES;
+  return Array.from({ length: PHASES }, (_, phase) => Math.floor(phase * step));
 }
 
 /** Returns whether a lock survives an outage. The outage starts `begin` ms after a renewal and drops every request. */

@@ -40,8 +40,8 @@ export class ServerWorld extends World {
   }
 
   /** Starts a server and lets it run for `duration` milliseconds. */
-  async serveFor(name: string, duration: number): Promise<Server> {
-    const server = this.serve(name);
+  async serveFor(name: string, duration: number, options: ProcessOptions = {}): Promise<Server> {
+    const server = this.serve(name, options);
     await this.time.advance(duration);
     return server;
   }

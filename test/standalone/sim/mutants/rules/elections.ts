@@ -43,6 +43,15 @@ export const elections: Rules = {
     replace: 'leaseTransitions: lease.spec?.leaseTransitions ?? 0',
     shownBy: { scenario: 'elections', seeds: [1, 40] },
   },
+  'deleted-term-is-forgotten': {
+    rule: 'a candidate that saw that leader waits for a `leaseDuration` from then',
+    without:
+      'After a GitOps prune, a candidate leads before the old leader has noticed the deletion.',
+    file: 'src/primitives/election/campaign.ts',
+    find: 'freeAt, deletedTermEndsAt)',
+    replace: 'freeAt)',
+    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+  },
   'candidate-does-not-wait': {
     rule: 'after it has seen no renewal for the longer `leaseDuration`',
     without: 'A candidate takes over while the leader lives.',
@@ -137,10 +146,10 @@ export const elections: Rules = {
     replace: '',
     also: [
       {
-        find: "if (outcome !== 'expires') this.#endAnnouncement();",
+        find: 'if (outcome) this.#endAnnouncement();',
         replace: `
           await this.#keepAlive.end();
-          if (outcome !== 'expires') this.#endAnnouncement();
+          if (outcome) this.#endAnnouncement();
         `,
       },
     ],

@@ -46,7 +46,7 @@ export const modes: Rules = {
     rule: 'and keeps the record while it is empty',
     without: 'When nobody holds permits, the limit that somebody has set is forgotten.',
     file: 'src/protocol/settle.ts',
-    find: '&& !record.resized',
+    find: 'record.resized !== undefined ||',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
   },

@@ -62,7 +62,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'operator-does-not-wait': {
-    rule: 'If the operator missed the report of the termination, the session must also have gone without a renewal for ttl/3 + ttl/10',
+    rule: 'If the operator missed the report of the termination, the session must also have gone without a renewal for 1.3 renewal intervals',
     without:
       'The operator sees an old termination late, and gives a live process no time to renew.',
     file: 'src/operator/proofs/death.ts',
@@ -198,5 +198,38 @@ export const operator: Rules = {
     find: 'record.run.sessionUid !== session.uid',
     replace: 'false',
     shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+  },
+  'stated-interval-is-assumed': {
+    rule: 'The interval is the one in `leasehold.dev/timing`, at least 5 s, and otherwise a third of the TTL',
+    without: 'A live process of an older version, which renews less often, counts as silent.',
+    file: 'src/operator/proofs/death.ts',
+    find: 'timingOf(lease)?.renewEveryMs ?? Infinity',
+    replace: 'renewalInterval(ttl)',
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+  },
+  'lost-node-needs-no-taint': {
+    rule: 'its [node is out of service](#pod-locks)',
+    without: 'A process on a node that is only cut off loses its locks while it relies on them.',
+    file: 'src/operator/controllers/lost-nodes/lost-node-controller.ts',
+    find: 'if (node?.isOutOfService) {',
+    replace: 'if (node) {',
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+  },
+  'taint-ends-running-pods': {
+    rule: "the session's Pod is terminating",
+    without:
+      'A Pod that tolerates the taint restarts with its node, and its new session is revoked.',
+    file: 'src/operator/cache/observed-pod.ts',
+    find: "isTerminating && node !== ''",
+    replace: "node !== ''",
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+  },
+  'taint-ends-renewing-sessions': {
+    rule: 'session has gone without a renewal for those 1.3 intervals',
+    without: 'A wrong taint takes the locks of a process that still renews.',
+    file: 'src/operator/proofs/node-shutdown.ts',
+    find: 'age > timeToRenew(lease, ttl) + RESOLUTION_MS',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
 };
