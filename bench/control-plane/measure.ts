@@ -1,3 +1,4 @@
+import { findElector } from '../../harness/cluster/binaries.ts';
 import type { Figure } from '../report.ts';
 import { fleetOutage } from './fleet.ts';
 import { longTtlFailover } from './nodes.ts';
@@ -17,6 +18,8 @@ export async function measure(): Promise<Figure[]> {
   const names = given.length > 0 ? given : ['slow', 'outage', 'fleet'];
   if (names.some((name) => !(name in SCENARIOS)))
     throw new Error(`give any of ${Object.keys(SCENARIOS).join(', ')}`);
+  // Otherwise each of many candidates would build it.
+  await findElector();
   const figures: Figure[] = [];
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     if (names.includes(name)) figures.push(...(await scenario()));

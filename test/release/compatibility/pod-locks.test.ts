@@ -201,7 +201,9 @@ it('a Pod stays gated if a released client grants it a paused lock', async () =>
   await createPod('granted', 'paused');
   await expect.poll(() => podsIn('paused')).toEqual(['granted']);
   await client.call('release', 'paused');
-  expect((await recordOf('paused')).holders.map(podOfEntry)).toMatchObject([{ name: 'granted' }]);
+  // Version 0.3.0 knows pauses, and grants nothing.
+  const granted = isSince('8df0b695f229') ? [] : [{ name: 'granted' }];
+  expect((await recordOf('paused')).holders.map(podOfEntry)).toMatchObject(granted);
 
   // The second Pod is queued by a reconcile that began after the operator had seen the grant.
   for (const name of ['later', 'last']) {
