@@ -6,7 +6,11 @@ declare -A running=()
 failed=()
 
 # Each background step has a process group of its own, which includes the programs that npm starts.
-trap 'for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done' EXIT
+stop_background_steps() {
+  local group
+  for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done
+}
+trap stop_background_steps EXIT
 
 # record NAME START: adds the time since START to the summary.
 record() {
