@@ -115,6 +115,15 @@ it('a release on a dead connection is repeated on a new one', async () => {
   expect((await world.timed(next)).took).toBeLessThan(2_100);
 });
 
+it('a holder keeps its lock if the read after a conflicting renewal fails', async () => {
+  const { world, time, a } = new World();
+  const held = await time.settled(a.acquire('x'));
+  world.injectOnce(on('a', 'replace'), { kind: 'refuse', status: 409, reason: 'Conflict' });
+  world.injectOnce(on('a', 'get'), FAILS);
+  await time.advance(MINUTE);
+  expect(held.valid).toBe(true);
+});
+
 describe('the loss of a lock names its cause', () => {
   it.each<[string, (world: World) => Promise<unknown>, string]>([
     [
