@@ -260,7 +260,7 @@ class Acquisition {
   }
 
   /**
-   * For a shared lock or a semaphore, tries to become a holder with a single write, without joining the queue. Sends
+   * Tries to become a holder with a single write, without joining the queue. Sends
    * nothing if this attempt would have to wait. Returns whether a write was sent.
    */
   async #enter(record: LockRecord): Promise<boolean> {

@@ -132,7 +132,8 @@ async function tryExistingLease(
     if (settlement.action === 'none') return { result: 'taken' };
     hasSettled = true;
     // Removing the dead holders may grant the lock to a waiter. An exclusive lock is then unavailable to this attempt.
-    const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
+    const mayBeFree = settlement.action === 'delete' || record.hasFinalizers;
+    const result = mayBeFree || spec.mode !== 'exclusive' ? 'again' : 'taken';
     return { write: () => writeSettlement(target, record, settlement), done: () => result };
   };
   const { clock } = context.deps;

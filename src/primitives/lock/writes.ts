@@ -47,15 +47,18 @@ function entryFields({ spec }: LockTarget, { session, data }: Attempt) {
 
 /**
  * Returns the write that makes this attempt a holder without waiting in the queue. Returns undefined if a holder or an
- * earlier waiter blocks the attempt. Always returns undefined in exclusive mode.
+ * earlier waiter blocks the attempt. In exclusive mode, it applies only to a record that a finalizer keeps, because any
+ * other free lock has no record.
  */
 export function directGrant(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
+  const isKept = record.hasFinalizers && !record.lease.metadata.deletionTimestamp;
+  if (target.spec.mode === 'exclusive' && !isKept) return undefined;
   // Do not bypass a queue that has an unparsable entry, because the guard (admission policy) would deny the write.
-  if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
+  if (record.unreadableQueue.length > 0) return undefined;
   const { deaths, deps } = target.context;
   const since = microTime(deps.clock.wall());
   const text = formatEntry({ ...entryFields(target, attempt), seen: record.version, since });

@@ -10,7 +10,7 @@ import {
   OPERATOR_RULES,
   startSyncedOperator,
 } from '../../integration/any-server/synced-operator.ts';
-import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
+import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
 import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import {
   attempt,
@@ -65,6 +65,24 @@ test("a waiter revokes the session of a dead holder, and acquires the lock after
   expect(b.events.some(({ type }) => type === 'session-revoked')).toBe(true);
   await granted.release();
   await expectGone(name, b);
+});
+
+test("a lock with another controller's finalizer is released, and taken again by a try and by a wait", async () => {
+  const [a, b] = [await join(victim), await join(thief)];
+  const setFinalizers = (finalizers: string[]) =>
+    guarded.cluster.expect('PATCH', leasePath(guarded.namespace, 'finalized'), {
+      metadata: { finalizers },
+    });
+  const first = await a.leasehold.lock('finalized').acquire();
+  await setFinalizers(['example.com/backup']);
+  await first.release();
+  const second = await b.leasehold.lock('finalized').tryAcquire();
+  expect(second?.valid).toBe(true);
+  await second?.release();
+  await a.leasehold.lock('finalized').run(() => undefined, { timeout: '60s' });
+  expect(await holders('finalized')).toEqual([]);
+  await setFinalizers([]);
+  await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
 test('tryAcquire also recovers the lock of a dead holder', async () => {

@@ -174,10 +174,12 @@ spec:
         || object.metadata.?labels[?key] == oldObject.metadata.?labels[?key]))
       reason: Forbidden
       message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable'
+    # A finalizer that is already there, as from a controller with the verb steal, must not block the lock.
     - expression: >-
-        !variables.write || (object.metadata.?finalizers.orValue([]) == [] && object.metadata.?ownerReferences.orValue([]) == [])
+        !variables.write || (object.metadata.?finalizers.orValue([]).all(name, variables.update && name in oldObject.metadata.?finalizers.orValue([]))
+        && object.metadata.?ownerReferences.orValue([]) == [])
       reason: Forbidden
-      message: 'leasehold-guard/owner: the Lease of a lock must not have ownerReferences or finalizers'
+      message: 'leasehold-guard/owner: the Lease of a lock must not have ownerReferences or new finalizers'
     - expression: >-
         !variables.write || (object.spec.?strategy.orValue('') == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647)
       reason: Invalid

@@ -39,6 +39,7 @@ export function isSame(next: Lease, stored: Lease): boolean {
     isSameFlat(next.spec, stored.spec) &&
     isSameFlat(next.metadata.annotations, stored.metadata.annotations) &&
     isSameFlat(next.metadata.labels, stored.metadata.labels) &&
+    next.metadata.finalizers?.join() === stored.metadata.finalizers?.join() &&
     JSON.stringify(next.metadata.ownerReferences) ===
       JSON.stringify(stored.metadata.ownerReferences)
   );

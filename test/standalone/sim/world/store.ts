@@ -194,7 +194,7 @@ export class LeaseStore {
   /** Patches a Lease as `kubectl` does. A null value removes the key. */
   editByHand(
     name: string,
-    metadata: Record<string, Record<string, string | null>>,
+    metadata: Record<string, Record<string, string | null> | string[]>,
     spec?: LeasePatch['spec'],
   ): LeaseOutcome {
     const patch = { metadata: { uid: '', ...metadata }, ...(spec ? { spec } : {}) };
