@@ -96,7 +96,7 @@ Only a ClusterRole can grant this. `rbac.roles=false` together with `operator.na
 ClusterRoles.
 */}}
 {{- $watched := len (.Values.operator.namespaces | default list) }}
-{{- if or (eq $watched 0) .Values.rbac.roles }}
+{{- if or (eq $watched 0) (and .Values.operator.podLocks .Values.rbac.roles) }}
 {{- $name := include "leasehold.uniqueName" (list . "-operator-reviews") }}
 ---
 # Checks whether a holder's node is out of service. With Pod locks, also whether a Pod may use a lock in another

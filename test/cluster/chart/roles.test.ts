@@ -63,10 +63,14 @@ describe('the roles of the operator', () => {
     );
   });
 
-  test.each([true, false])('permit reading Nodes only with Pod locks: %s', async (podLocks) => {
-    const manifests = await render('--set', `operator.podLocks=${String(podLocks)}`);
+  test.each([
+    ['operator.podLocks=false', true],
+    ['operator.podLocks=true,operator.namespaces={billing}', true],
+    ['operator.podLocks=false,operator.namespaces={billing}', false],
+  ])('given %s, permit reading Nodes: %s', async (values, isPermitted) => {
+    const manifests = await render('--set', values);
     const permissions = manifests.flatMap(({ rules }) => permissionsOf(rules));
-    expect(permissions.includes(' nodes get')).toBe(podLocks);
+    expect(permissions.includes(' nodes get')).toBe(isPermitted);
   });
 });
 

@@ -48,7 +48,9 @@ describe.each([
     const text = await rendered(name, await withTexts(name, other));
     const expected = await rendered(plain, await withTexts(plain, 'anytext'));
     for (const schema of [YAML11_SCHEMA, CORE_SCHEMA]) {
-      const given = replaced(loadAll(expected, { schema }), { [plain]: name, anytext: other });
+      // In the JSON of LEASEHOLD_LABELS, the value is a quoted string.
+      const texts = { [plain]: name, '"anytext"': JSON.stringify(other), anytext: other };
+      const given = replaced(loadAll(expected, { schema }), texts);
       expect(loadAll(text, { schema })).toEqual(given);
     }
     expect(expected.split(plain).length).toBeGreaterThan(200);

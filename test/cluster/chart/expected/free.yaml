@@ -47,6 +47,8 @@ Deployment leasehold-operator:
             env:
               - name: NODE_OPTIONS
                 value: --max-semi-space-size=4
+              - name: LEASEHOLD_LABELS
+                value: '{"app.kubernetes.io/part-of":"platform","team":"platform"}'
               - name: NODE_EXTRA_CA_CERTS
                 value: /config/ca.pem
             volumeMounts:

@@ -20,12 +20,14 @@ Deployment leasehold-server-orders:
               - orders
               - --port=7118
               - --http-port=8080
-              - --ttl=5s
+              - --ttl=15s
             env:
               - name: POD_IP
                 valueFrom:
                   fieldRef:
                     fieldPath: status.podIP
+              - name: LEASEHOLD_LABELS
+                value: '{"team":"platform"}'
             ports:
               - name: locks
                 containerPort: 7118
@@ -115,6 +117,8 @@ Deployment leasehold-server-users:
               - --kubeconfig=/config/kubeconfig
             env:
               - name: POD_IP
+              - name: LEASEHOLD_LABELS
+                value: '{"team":"platform"}'
               - name: NODE_OPTIONS
                 value: --max-semi-space-size=64
             volumeMounts:
