@@ -14,8 +14,9 @@ async function withFinalizer() {
 
 describe.each(['acquire', 'tryAcquire'] as const)('%s of a lock with a finalizer', (method) => {
   it('succeeds after a release, with a higher fencing token', async () => {
-    const { time, b, held } = await withFinalizer();
+    const { time, store, b, held } = await withFinalizer();
     await time.settled(held.release());
+    expect(store.peek('x')?.spec?.holderIdentity).toBe('');
     const next = await time.settled<Held | undefined>(b[method]('x'));
     expect(next?.fence).toBeGreaterThan(held.fence);
   });

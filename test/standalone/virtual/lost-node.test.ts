@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ANY_CONTAINER, TIMING_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import {
   failures,
   intercept,
@@ -67,6 +68,16 @@ async function evict(pod: TestPod): Promise<void> {
   await world.time.advance(100);
 }
 
+/** The node controller clears `Ready` of the Pods on an unreachable node. */
+async function markNotReady(pod: TestPod): Promise<void> {
+  const lastTransitionTime = new Date(wallTimeOf(world.time)).toISOString();
+  const conditions = [
+    { type: 'ContainersReady', status: 'True' },
+    { type: 'Ready', status: 'False', lastTransitionTime },
+  ];
+  await world.status(pod, { conditions });
+}
+
 async function powerOff(pod: TestPod): Promise<TestPod> {
   world.crash(pod);
   await world.time.advance(UNREACHABLE_MS);
@@ -104,7 +115,7 @@ describe('the out-of-service taint', () => {
 
   test.each<[string, () => Promise<unknown>]>([
     ['a process that still renews', async () => evict(await holder())],
-    ['a Pod that tolerates it', async () => powerOff(await holder())],
+    ['a Pod that tolerates it', async () => markNotReady(await powerOff(await holder()))],
     [
       'a sidecar that may serve other nodes',
       async () => evict(await powerOff(await holder(ANY_CONTAINER))),

@@ -132,7 +132,7 @@ export const locks: Rules = {
     file: 'src/protocol/settle.ts',
     find: '|| record.hasFinalizers',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/settle.test.ts' },
+    shownBy: { test: 'test/standalone/virtual/finalizers.test.ts' },
   },
   'delete-the-latest-version': {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
