@@ -94,13 +94,18 @@ export class CollectionWatch<Item> {
   }
 
   run(signal: AbortSignal): Promise<void> {
+    let wasUnreachable = false;
     const connect = async (): Promise<Ending> => {
       const failure = await this.#listAndWatch(signal);
       if (failure && !isAborted(signal)) {
         this.#interrupted = true;
         this.#listener.interrupted(failure, this.#everListed);
       }
-      return { failure };
+      // A restarted API server may reject the first watch with 403 or 410. The backoff of the outage must not delay the next.
+      const isUnreachable = failure?.kind === 'unknown';
+      const resetsBackoff = wasUnreachable && !isUnreachable;
+      wasUnreachable = isUnreachable;
+      return { failure, resetsBackoff };
     };
     return keepConnected(this.#deps, connect, signal, MAX_FORBIDDEN_BACKOFF_MS);
   }

@@ -17,6 +17,7 @@ export interface Ending {
   readonly failure: Failure | undefined;
   /** Whether to reconnect without backoff, in order to retry the watch with different query parameters. */
   readonly isAtOnce?: boolean;
+  readonly resetsBackoff?: boolean;
 }
 
 /**
@@ -35,9 +36,9 @@ export async function keepConnected(
   const backoff = new ExponentialBackoff(BACKOFF, random);
   while (!isAborted(signal)) {
     const startedAt = clock.now();
-    const { failure, isAtOnce = false } = await connect();
+    const { failure, isAtOnce = false, resetsBackoff = false } = await connect();
     if (isAtOnce) continue;
-    if (clock.now() - startedAt > BACKOFF.maxMs) backoff.reset();
+    if (resetsBackoff || clock.now() - startedAt > BACKOFF.maxMs) backoff.reset();
     const isForbidden = failure?.kind === 'refused' && failure.status === 403;
     const delay = backoff.next(isForbidden ? maxForbiddenBackoff : BACKOFF.maxMs);
     await pause(clock, failure?.retryAfter ?? delay, signal);
