@@ -24,7 +24,7 @@ import { directoryOf, findReleased } from '../../release/compatibility/builds.ts
 import { installed, needs } from '../../support/conditions.ts';
 import { createLockingPod, finish, shell, untilTurn } from '../locking-pods.ts';
 
-const PREVIOUS = { directory: directoryOf('0a7593e4966a'), version: '0.2.0' };
+const PREVIOUS = { directory: directoryOf('8df0b695f229'), version: '0.3.0' };
 const QEMU = installed('qemu-aarch64-static', 'qemu-user-static');
 const SYFT = { ...installed('syft'), description: 'syft (conda-forge has it)' };
 /** The default TTL. */
@@ -179,8 +179,8 @@ test('programs and Pods keep their locks during an upgrade from the previous rel
   await builder.pushIndex(previous, [previous]);
   await sh(
     commandOn(join(directory, 'README.md'), 'helm install').replace(
-      'charts/',
-      `${directory}/charts/`,
+      /oci:\S+ --version \S+/,
+      `${directory}/charts/leasehold --set image.repository=${registry}/leasehold`,
     ),
   );
   expect(await operatorImage()).toBe(previous);
