@@ -13,10 +13,7 @@ export function warnInWorker(logger: EventLogger | undefined): void {
 }
 
 /** Warns if the process exits before `closing` has resolved, as it does if a framework exits on the same signal. */
-export async function warnIfInterrupted(
-  closing: Promise<void>,
-  isUsingLeases: () => boolean,
-): Promise<void> {
+export function warnIfInterrupted(closing: Promise<void>, isUsingLeases: () => boolean): void {
   const warn = (): void => {
     if (!isUsingLeases()) return;
     const message = `leasehold: the process exits before close() has finished, so its locks and terms may stay held until their TTL: await close() in the shutdown hook of your framework, before process.exit(); ${GUIDE}\n`;
@@ -24,5 +21,5 @@ export async function warnIfInterrupted(
     unlessThrown(() => writeSync(process.stderr.fd, message));
   };
   process.once('exit', warn);
-  await closing.finally(() => process.off('exit', warn));
+  void closing.then(() => process.off('exit', warn));
 }

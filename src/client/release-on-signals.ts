@@ -57,10 +57,12 @@ export function releaseOnSignals(
 ): () => void {
   // Call `close()` outside of any `run()` async context. The signal handler may have inherited the context of a `run()`
   // callback. In that context, `close()` would not wait for the callback.
-  const close = (): Promise<void> => outsideOfWork(() => leasehold.close());
-  const client = {
-    close: () => warnIfInterrupted(close(), () => leasehold.isUsingLeases?.() === true),
+  const close = (): Promise<void> => {
+    const closed = outsideOfWork(() => leasehold.close());
+    warnIfInterrupted(closed, () => leasehold.isUsingLeases?.() === true);
+    return closed;
   };
+  const client = { close };
   return sharedByCopies('signals', () => ({ release })).release(client, signals, unlessHandled);
 }
 

@@ -13,7 +13,6 @@ import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/co
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
-import { electionTimes } from '../../primitives/election/options.ts';
 
 interface ElectFlags extends ConnectionFlags {
   readonly ttl?: string;
@@ -132,6 +131,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
   if (command.length > 0) checkCanStopCommands();
   const { ttl, leaseDuration, renewDeadline, retryPeriod } = flags;
   const { identity, leaderLabel = false, priority, value, http } = flags;
+  const { electionTimes } = await import('../../primitives/election/options.ts');
   const times =
     ttl === undefined
       ? {
