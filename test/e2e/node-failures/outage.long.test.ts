@@ -53,7 +53,9 @@ test(
 
     for (const { lock, holder } of [...healthy, member]) {
       await lock.untilHolds(holder, stoppedAt + VALIDITY_MS);
-      const holds = new Set((await lock.holds()).map(({ pod, fence }) => `${pod} ${fence}`));
+      const holds = new Set(
+        (await lock.holds()).map(({ pod, fence }) => `${pod} ${String(fence)}`),
+      );
       expect([...holds], lock.name).toHaveLength(1);
     }
     await expectReplacedBeforeExpiry(killed, stoppedAt);
