@@ -34,8 +34,10 @@ it('the version check fails after a change of package.json alone, and its remedy
     'CHANGELOG.md needs the heading "## 7.8.9"',
     'SECURITY.md must say that 7.8.x is supported',
   ]);
-  // The lock file may have other packages of the same version.
-  const others = files.filter((file) => !['CHANGELOG.md', 'package-lock.json'].includes(file));
+  // The version of a dependency may contain ours.
+  const others = files.filter(
+    (file) => !['CHANGELOG.md', 'package.json', 'package-lock.json'].includes(file),
+  );
   expect(others.filter((file) => read(file).includes(VERSION))).toEqual([]);
 });
 
