@@ -34,6 +34,8 @@ describe('creating a Lease', () => {
         }),
       'for a lock held by another': () => lock({ 'holder.leasehold.dev/a-1': entry(victim, 'a') }),
       'for a lock without a holder': () => lock({}),
+      'for a lock with a limit of permits': () =>
+        lock({ ...own(), 'leasehold.dev/permits': 'limit=0 stated=1' }),
       'for a lock with waiters': () =>
         lock({ ...own(), 'queue.leasehold.dev/b-1': entry(thief, 'b') }),
     },
@@ -69,6 +71,13 @@ describe('creating a Lease', () => {
       'for a lock with a short duration': () => lock(own(), { spec: { leaseDurationSeconds: 1 } }),
     },
     size: {
+      'for a lock with 17 annotations of the application': () =>
+        lock({
+          ...own(),
+          ...Object.fromEntries(
+            Array.from({ length: 17 }, (_, index) => [`a${String(index)}`, 'x']),
+          ),
+        }),
       'for a lock of 161 annotations': () =>
         lock(
           Object.fromEntries(

@@ -85,6 +85,29 @@ test("a lock with another controller's finalizer is released, and taken again by
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
+test("the guard accepts the application's own labels and annotations, also when another Pod takes over", async () => {
+  const withOwner = ({ kubeconfig, name }: Pod) =>
+    client(guarded.cluster, guarded.namespace, {
+      kubeconfig,
+      labels: { owner: name },
+      annotations: { 'example.com/contact': name },
+    });
+  const [a, b] = [await withOwner(victim), await withOwner(thief)];
+  const held = await a.leasehold.lock('owned').acquire();
+  const next = b.leasehold.lock('owned').run(() => undefined);
+  await b.event('waiting');
+  await held.release();
+  await next;
+  for (const { leasehold } of [a, b]) {
+    await leasehold.election('owned-election', LONG_TERM).run(() => undefined);
+    await leasehold.counter('owned-counter').add(1);
+  }
+  expect((await guarded.read('owned-counter'))?.metadata.labels).toMatchObject({
+    owner: victim.name,
+  });
+  await expectGone('owned', a, b);
+});
+
 test('tryAcquire also recovers the lock of a dead holder', async () => {
   const name = await createAbandonedLock(await dead('exclusive'));
   const b = await join(thief);

@@ -276,13 +276,18 @@ spec:
       message: 'leasehold-guard/spec: spec.holderIdentity must name the session Lease of a current holder'
     - expression: >-
         request.operation != 'CREATE' || (variables.holdersAfter.size() == 1 && variables.after.all(key, key in
-        variables.holdersAfter || key == 'leasehold.dev/name') && variables.holdersAfter.all(key, (key in
-        variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark)) &&
-        !variables.after[key].contains(' fence=')))
+        variables.holdersAfter || key == 'leasehold.dev/name' || !key.contains('leasehold.dev/')) &&
+        variables.holdersAfter.all(key, (key in variables.podsAdded || (' ' + variables.after[key] + '
+        ').contains(variables.mark)) && !variables.after[key].contains(' fence=')))
       reason: Forbidden
       messageExpression: >-
         'leasehold-guard/principal: a new lock must have exactly one holder annotation, which identifies the requester
         with principal=' + variables.me
+    - expression: >-
+        request.operation != 'CREATE' || !variables.bounded || variables.after.filter(key,
+        !key.contains('leasehold.dev/')).size() <= 16
+      reason: Invalid
+      message: 'leasehold-guard/size: a new lock may have at most 16 annotations outside the domain leasehold.dev'
     - expression: >-
         request.operation != 'DELETE' || (variables.resized == '' && ((variables.taken.size() == 0 &&
         variables.dropped.size() == 0) || variables.settler))
