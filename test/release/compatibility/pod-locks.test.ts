@@ -1,5 +1,5 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../harness/process/program.ts';
+import { eventually, type Program } from '../../../harness/process/program.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import type { KubeRequest, Transport } from '../../../src/kube/transport/transport.ts';
 import { leaderPodOf } from '../../../src/protocol/leader-pod.ts';
@@ -42,6 +42,14 @@ function startOperator(...words: Parameters<MixedCluster['start']>) {
     await operator.end();
   });
   return operator;
+}
+
+async function untilSynced(operator: Program): Promise<void> {
+  const [, port = ''] = await operator.printed(/"port":(\d+)/);
+  await eventually(
+    'a synced operator',
+    async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok,
+  );
 }
 
 /** Creates a gated Pod, and returns its uid. */
@@ -125,11 +133,7 @@ it('a released operator leaves the session of a Pod alone when its container res
   await current.end();
   const before = await recordOf('reports');
 
-  const [, port = ''] = await startOperator('released').printed(/"port":(\d+)/);
-  await eventually(
-    'a synced operator',
-    async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok,
-  );
+  await untilSynced(startOperator('released'));
 
   // The revocation of a process in the same Pod shows that the operator has handled the restart.
   const now = microTime(Date.now());
@@ -290,7 +294,8 @@ for (const [writer, reader] of BOTH_WAYS) {
       // Timestamps have only seconds, and the termination must follow the last renewal.
       const killedAt = second(0);
       await eventually('the next second', () => second(0) > killedAt);
-      startOperator(reader);
+      // An operator that misses the report would first wait for a missed renewal.
+      await untilSynced(startOperator(reader));
       const containerStatuses = [exited('main')];
       await send('PATCH', `${PODS}/${name}/status`, {
         status: { phase: 'Running', containerStatuses },
