@@ -64,7 +64,7 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   await first.printed(/ended\n$/);
   await second.printed(/pid/);
   const { annotations = {} } = (await fixture().mustLease('orderly')).metadata;
-  expect(Object.keys(annotations)).toEqual(['leasehold.dev/last-term']);
+  expect(Object.keys(annotations)).toEqual(['leasehold.dev/last-term', 'leasehold.dev/timing']);
   expect((await fixture().run('describe', 'orderly')).output).toMatch(
     /^Last leader +one\n +Ended +\d+s ago, at .*: it was asked to resign$/m,
   );
