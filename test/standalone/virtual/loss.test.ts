@@ -62,6 +62,7 @@ describe('a holder whose API requests fail', () => {
   });
 
   it.each<[string, Fault]>([
+    ['is slow', { kind: 'slow', there: 1, back: 500 }],
     ['comes late', { kind: 'slow', there: 1, back: 3_000 }],
     ['is lost', { kind: 'lose-answer', after: 3_000 }],
   ])(
