@@ -1,7 +1,7 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { PatchOperation } from '../../protocol/handover-patch.ts';
-import { quotaAwareCreate } from './quota-aware-create.ts';
+import { withQuotaAwareCreate } from './quota-aware-create.ts';
 import { asLease } from './lease-shape.ts';
 import type { Done, LeaseOutcome, Outcome } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
@@ -120,14 +120,18 @@ export function leaseApi(
   const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
   const create: LeaseApi['create'] = (lease, limits) =>
     send(lease.metadata.name, { method: 'POST', body: forWrite(lease) }, limits);
+  const remove: LeaseApi['remove'] = (lease, limits) => {
+    const { uid, resourceVersion } = assertConditions(lease);
+    const body = { preconditions: { uid, resourceVersion } };
+    return send(lease.metadata.name, { method: 'DELETE', body }, limits);
+  };
 
   return {
     namespace,
     recentErrors: new Map(),
-    get,
+    ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),
-    create: quotaAwareCreate({ create, get }),
     replace: (lease, limits) => {
       assertConditions(lease);
       return send(lease.metadata.name, { method: 'PUT', body: forWrite(lease) }, limits);
@@ -138,11 +142,6 @@ export function leaseApi(
     },
     jsonPatch: (name, body) =>
       send(name, { method: 'PATCH', body, contentType: 'application/json-patch+json' }),
-    remove: (lease, limits) => {
-      const { uid, resourceVersion } = assertConditions(lease);
-      const body = { preconditions: { uid, resourceVersion } };
-      return send(lease.metadata.name, { method: 'DELETE', body }, limits);
-    },
     openWatch: (name, query, deadline, signal) => {
       const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
       const once = (): Promise<Outcome<WatchStream>> =>

@@ -4,22 +4,21 @@ import type { LeaseApi } from './lease-api.ts';
 
 const MAX_NAMES = 1_000;
 
+type Operations = Pick<LeaseApi, 'create' | 'get' | 'remove'>;
+
 /**
- * Returns a `create` that works under a ResourceQuota on Leases. Quota admission runs before the API server finds
- * that the name exists. So each such CREATE uses up quota until the next recount, and a full quota hides the 409.
+ * Makes `create` work under a ResourceQuota on Leases. Quota admission runs before the API server finds that the name
+ * exists. So each such CREATE uses up quota until the next recount, and a full quota hides the 409.
  */
-export function quotaAwareCreate({
-  create,
-  get,
-}: Pick<LeaseApi, 'create' | 'get'>): LeaseApi['create'] {
-  /** The names whose last CREATE found an existing Lease, oldest first. */
+export function withQuotaAwareCreate({ create, get, remove }: Operations): Operations {
+  /** The names whose last CREATE found an existing Lease that this process has not seen deleted, oldest first. */
   const existing = new Set<string>();
   const remember = (name: string): void => {
     existing.add(name);
     const [oldest = name] = existing;
     if (existing.size > MAX_NAMES) existing.delete(oldest);
   };
-  return async (lease, limits): Promise<LeaseOutcome> => {
+  const createUnlessFound: LeaseApi['create'] = async (lease, limits): Promise<LeaseOutcome> => {
     const { name } = lease.metadata;
     if (existing.has(name)) {
       const read = await get(name, limits);
@@ -33,6 +32,21 @@ export function quotaAwareCreate({
     if (!isQuotaDenial(created) || (await get(name, limits)).kind !== 'done') return created;
     remember(name);
     return alreadyExists(name);
+  };
+  return {
+    create: createUnlessFound,
+    get(name, limits) {
+      const read = get(name, limits);
+      if (!existing.has(name)) return read;
+      return read.then((outcome) => {
+        if (isMissing(outcome)) existing.delete(name);
+        return outcome;
+      });
+    },
+    remove(lease, limits) {
+      existing.delete(lease.metadata.name);
+      return remove(lease, limits);
+    },
   };
 }
 
