@@ -64,6 +64,17 @@ describe('an election', () => {
     await time.settled(Promise.all([waiting, resigning]), RENEW_DEADLINE / 2);
   });
 
+  it('keeps its next leader if a resignation is retried because its response was lost', async () => {
+    const { world, time, a, b } = new World();
+    const term = await time.settled(a.lead(a.election('x')));
+    const next = b.lead(b.election('x'));
+    await time.advance(100);
+    world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 500 });
+    await time.settled(term.resign());
+    await time.advance(10_000);
+    expect((await next).valid).toBe(true);
+  });
+
   it('leaves a free Lease after a resignation if there is no other candidate', async () => {
     const { world, time, a, term } = await withLeader();
     await time.settled(term.resign());

@@ -100,7 +100,7 @@ export const death: Rules = {
     file: 'src/session/watched-session.ts',
     find: 'return this.#abandoned.has(attempt);',
     replace: 'return this.#isDead() && this.#abandoned.has(attempt);',
-    shownBy: { scenario: 'locks', seeds: [1, 40] },
+    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
   'try-once-by-server-clock': {
     rule: "The server's clock is no proof, as API servers may have different clocks",

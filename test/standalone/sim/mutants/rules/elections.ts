@@ -17,7 +17,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: "if (!this.#isMine(lease)) return { result: 'released' };",
     replace: "if (!lease.spec?.holderIdentity) return { result: 'released' };",
-    shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
+    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
   },
   'take-over-the-latest-version': {
     rule: 'or takes it by compare-and-swap',
