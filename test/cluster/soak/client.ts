@@ -25,6 +25,8 @@ import { takeSample } from './sample.ts';
  * last use, so the idle time must be longer than 5 s.
  */
 const IDLE_MS = 6_000;
+/** The IPC channel, and the connections of a session and of a renewal in flight. */
+const MAX_IDLE_HANDLES = 4;
 /**
  * How long the client works between two measurements of its resource usage. A short run uses a shorter interval, so
  * that the run still has `MIN_SAMPLES` measurements.
@@ -254,13 +256,22 @@ function leftOver(): string[] {
   });
 }
 
+/**
+ * A fault at the end of the work delays its cleanup, and so the closing of its watches. A leak outlasts the longer wait.
+ */
+async function untilIdle(): Promise<void> {
+  await sleep(IDLE_MS);
+  const handles = process.getActiveResourcesInfo().filter((name) => name !== 'Timeout');
+  if (handles.length > MAX_IDLE_HANDLES) await sleep(IDLE_MS);
+}
+
 let operations = 0;
 while (elapsed() < milliseconds) {
   const from = elapsed();
   const length = Math.min(SAMPLE_INTERVAL_MS, milliseconds / MIN_SAMPLES, milliseconds - from);
   // Errors are not caught here: an unexpected error must crash this process and fail the soak test.
   await Promise.all(workloads.map(([every, work]) => repeat(every, work, from + length)));
-  await sleep(IDLE_MS);
+  await untilIdle();
   const done = Object.values(counts).reduce((total, times) => total + times, 0);
   const rate = (1_000 * (done - operations)) / length;
   operations = done;
