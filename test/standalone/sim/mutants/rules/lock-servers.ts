@@ -438,7 +438,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'if (hold) this.#gracePeriods.start(',
     replace: 'if (!hold) this.#gracePeriods.start(',
-    shownBy: { scenario: 'servers', seeds: [1, 20], breaks: ['margin'] },
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
   },
   'served-hello-during-grace-period': {
     rule: 'it postpones its hello for that partition',
