@@ -16,6 +16,12 @@ interface Series {
 export class HotLoopDetector {
   readonly #series = new Map<string, Series>();
 
+  /** Offsets one failure of the same kind of write: on a busy lock, a write often conflicts once and then succeeds. */
+  succeeded(what: string): void {
+    const series = this.#series.get(what);
+    if (series && series.count > 0) series.count -= 1;
+  }
+
   /**
    * Records a request that changed nothing.
    *

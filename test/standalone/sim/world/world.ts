@@ -193,8 +193,9 @@ export class World {
 
   /** @internal Called when the process has received a response, or its request has failed. */
   answered({ process, verb, name }: SentRequest, isDone: boolean): void {
-    if (isDone && !READS.has(verb)) return;
-    this.check(() => this.#futile.sent(`${process} ${verb} ${name}`, this.time.now));
+    const what = `${process} ${verb} ${name}`;
+    if (isDone && !READS.has(verb)) this.#futile.succeeded(what);
+    else this.check(() => this.#futile.sent(what, this.time.now));
   }
 
   /** Resets all broken connections, so that their processes get an error. */
