@@ -52,7 +52,10 @@ const { values } = parseArgs({
 
 if (values.help) process.stdout.write(usage);
 else if (values.restore) await runRestore();
-else {
+else if (![undefined, 'leases', 'servers'].includes(values.locks)) {
+  process.stderr.write("--locks must be 'leases' or 'servers'\n");
+  process.exitCode = 2;
+} else {
   if (values.keep !== undefined) mkdirSync(values.keep, { recursive: true });
   if (values.locks !== 'servers') await run('leases', values.workers ?? '6');
   if (values.locks !== 'leases') await run('servers', values.workers ?? '12');
