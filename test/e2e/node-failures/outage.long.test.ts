@@ -48,6 +48,7 @@ test(
     await apiServer.end();
     const stoppedAt = Date.now();
     for (const target of targets) process.kill(target, 'SIGKILL');
+    // The outage is the fault under test, so no event can end it earlier.
     await sleep(OUTAGE_MS);
     await apiServer.start();
 
