@@ -5,18 +5,22 @@ interface Task {
 interface NamespaceState<Item> {
   readonly waiting: Fifo<Item>;
   running: number;
-  /** Whether the namespace is in the round robin. */
-  isInLine: boolean;
+  isInBusyLine: boolean;
 }
 
-/** Decides which task starts next: round robin between namespaces, and in order of arrival within a namespace. */
+/**
+ * Decides which task starts next: round robin between namespaces, and in order of arrival within a namespace. Half of
+ * the capacity is reserved for namespaces without a running task, so that tasks that hang cannot take all of it.
+ */
 export class FairScheduler<Item extends Task> {
   readonly #maxRunning: number;
   readonly #maxPerNamespace: number;
   /** The namespaces that have a waiting or running task. */
   readonly #namespaces = new Map<string, NamespaceState<Item>>();
-  /** The namespaces that have a waiting task and are below their limit. */
-  readonly #line = new Fifo<NamespaceState<Item>>();
+  /** The namespaces that have a waiting task, and no running one. They go first. */
+  readonly #idleLine = new Fifo<NamespaceState<Item>>();
+  /** The namespaces that may want to start a further task. */
+  readonly #busyLine = new Fifo<NamespaceState<Item>>();
   #running = 0;
 
   constructor(maxRunning: number, maxPerNamespace: number) {
@@ -26,18 +30,19 @@ export class FairScheduler<Item extends Task> {
 
   add(task: Item): void {
     const state = this.#stateOf(task);
+    const isFirst = state.waiting.isEmpty;
     state.waiting.push(task);
-    this.#lineUp(state);
+    if (isFirst) this.#lineUp(state);
   }
 
   /** Returns the next task, which counts as running until {@link finish}. Undefined if no task may start now. */
   start(): Item | undefined {
-    const state = this.#running < this.#maxRunning ? this.#line.shift() : undefined;
+    if (this.#running >= this.#maxRunning) return undefined;
+    const state = this.#idleLine.shift() ?? this.#nextBusy();
     if (!state) return undefined;
     const task = state.waiting.shift();
     this.#running += 1;
     state.running += 1;
-    state.isInLine = false;
     this.#lineUp(state);
     return task;
   }
@@ -50,18 +55,31 @@ export class FairScheduler<Item extends Task> {
     if (state.running === 0 && state.waiting.isEmpty) this.#namespaces.delete(task.namespace);
   }
 
+  #nextBusy(): NamespaceState<Item> | undefined {
+    if (this.#running >= this.#maxRunning / 2) return undefined;
+    for (let state; (state = this.#busyLine.shift());) {
+      state.isInBusyLine = false;
+      if (!state.waiting.isEmpty && state.running < this.#maxPerNamespace) return state;
+    }
+    return undefined;
+  }
+
   #stateOf({ namespace }: Item): NamespaceState<Item> {
     const known = this.#namespaces.get(namespace);
     if (known) return known;
-    const state = { waiting: new Fifo<Item>(), running: 0, isInLine: false };
+    const state = { waiting: new Fifo<Item>(), running: 0, isInBusyLine: false };
     this.#namespaces.set(namespace, state);
     return state;
   }
 
   #lineUp(state: NamespaceState<Item>): void {
-    if (state.isInLine || state.waiting.isEmpty || state.running >= this.#maxPerNamespace) return;
-    state.isInLine = true;
-    this.#line.push(state);
+    if (state.waiting.isEmpty) return;
+    if (state.running === 0) {
+      this.#idleLine.push(state);
+    } else if (!state.isInBusyLine) {
+      state.isInBusyLine = true;
+      this.#busyLine.push(state);
+    }
   }
 }
 

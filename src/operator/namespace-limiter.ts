@@ -1,39 +1,53 @@
 import { noResponse, type Outcome } from '../kube/outcome.ts';
-import { RequestSemaphore } from '../kube/transport/request-semaphore.ts';
 import { MAX_SOCKETS } from '../kube/transport/sockets.ts';
 import type { KubeRequest, Requests } from '../kube/transport/transport.ts';
 import type { Clock } from '../util/clock.ts';
+import { FairScheduler } from './fair-scheduler.ts';
 
 const MAX_REQUESTS_PER_NAMESPACE = MAX_SOCKETS.requests / 2;
 /** A request that has waited this long for its turn fails without being sent. */
 const MAX_WAIT_MS = 10_000;
 
+interface QueuedRequest {
+  readonly namespace: string;
+  /** Undefined once the request has been sent or has given up. */
+  send: (() => Promise<unknown>) | undefined;
+}
+
 /**
- * Limits the concurrent requests for each namespace to half of the connections. Limiting the workers is not enough: one
- * reconcile may ungate a hundred Pods at once, and each patch may hang in a webhook.
+ * Shares the connections between namespaces. Limiting the workers is not enough: one reconcile may ungate a hundred
+ * Pods at once, and each patch may hang in a webhook.
  */
 export function limitPerNamespace(requests: Requests, clock: Clock): Requests {
-  const limits = new Map<string, { readonly semaphore: RequestSemaphore; users: number }>();
+  const scheduler = new FairScheduler<QueuedRequest>(
+    MAX_SOCKETS.requests,
+    MAX_REQUESTS_PER_NAMESPACE,
+  );
+  const dispatch = (): void => {
+    for (let next; (next = scheduler.start());) void run(next);
+  };
+  const run = async (queued: QueuedRequest): Promise<void> => {
+    await queued.send?.();
+    scheduler.finish(queued);
+    dispatch();
+  };
   const request = <T>(sent: KubeRequest): Promise<Outcome<T>> => {
     const namespace = /\/namespaces\/([^/]+)/.exec(sent.path)?.[1];
     if (namespace === undefined) return requests.request<T>(sent);
-    const limit = limits.get(namespace) ?? {
-      semaphore: new RequestSemaphore(MAX_REQUESTS_PER_NAMESPACE, clock),
-      users: 0,
-    };
-    limits.set(namespace, limit);
-    limit.users += 1;
-    const send = (isPermitted: boolean): Promise<Outcome<T>> => {
-      const sending = isPermitted ? requests.request<T>(sent) : notSent(namespace);
-      void sending.then(() => {
-        if (isPermitted) limit.semaphore.release();
-        limit.users -= 1;
-        if (limit.users === 0) limits.delete(namespace);
-      });
-      return sending;
-    };
-    const permit = limit.semaphore.acquire(MAX_WAIT_MS, sent.signal);
-    return typeof permit === 'boolean' ? send(permit) : permit.then(send);
+    return new Promise((resolve, reject) => {
+      const respond = (outcome: Promise<Outcome<T>>): Promise<void> => {
+        queued.send = undefined;
+        cancelTimer();
+        sent.signal?.removeEventListener('abort', giveUp);
+        return outcome.then(resolve, reject);
+      };
+      const queued: QueuedRequest = { namespace, send: () => respond(requests.request<T>(sent)) };
+      const giveUp = (): void => void respond(notSent(namespace));
+      const cancelTimer = clock.schedule(MAX_WAIT_MS, giveUp);
+      sent.signal?.addEventListener('abort', giveUp);
+      scheduler.add(queued);
+      dispatch();
+    });
   };
   return {
     request,

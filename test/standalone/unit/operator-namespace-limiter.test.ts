@@ -28,6 +28,24 @@ it('requests that hang in one namespace do not delay another, and fail unsent af
   expect(await later).toMatchObject({ sent: true });
 });
 
+it.each([2, 8])(
+  'requests that hang in %i namespaces leave a connection for another',
+  async (count) => {
+    const { host, requests } = new PodLockWorld().process('operator', '');
+    let hanging = 0;
+    intercept(requests, async ({ path }) => {
+      if (path.includes('/slow-')) await new Promise(() => (hanging += 1));
+      return noResponse(new Error('sent'));
+    });
+    const limited = limitPerNamespace(requests, host);
+    const get = (namespace: string) =>
+      limited.request({ method: 'GET', path: `/api/v1/namespaces/${namespace}/pods` });
+    for (let at = 0; at < count * 20; at += 1) void get(`slow-${String(Math.floor(at / 20))}`);
+    expect(await get('other')).toMatchObject({ sent: true });
+    expect(hanging).toBeLessThan(MAX_SOCKETS.requests);
+  },
+);
+
 it('the operator uses at most half of its connections to ungate the holders of a semaphore', async () => {
   const world = new PodLockWorld();
   for (let at = 0; at < 30; at += 1) await world.gated(`pod-${String(at)}`, { permits: '30' });

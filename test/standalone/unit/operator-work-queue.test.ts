@@ -92,6 +92,18 @@ describe('WorkQueue', () => {
     expect(started.slice(WORKERS_PER_NAMESPACE)).toEqual(['other/1']);
   });
 
+  it('keeps a worker free while the work of eight namespaces hangs', async () => {
+    const queue = newQueue();
+    const started = run(queue, () => pause(clock, 10_000));
+    for (const namespace of 'abcdefgh') {
+      flood(queue, namespace, 100);
+      await time.advance(1);
+    }
+    queue.add('other/1');
+    await time.advance(1);
+    expect(started).toContain('other/1');
+  });
+
   it('lets namespaces take turns if all workers are busy', async () => {
     const queue = newQueue();
     for (const namespace of 'abcdefgh') flood(queue, namespace, 100);
