@@ -1,4 +1,5 @@
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { LOCK_GATE, LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
@@ -31,6 +32,8 @@ export function lostLocks(lock: PodLockState, now: number): PodLockProblem[] {
       // The Lease may have been read before a recent grant.
       .filter((pod) => now - (pod.ungatedAt ?? pod.createdAt) >= REACTION_MS)
       .filter((pod) => !mayHaveEndedByOption(pod, now))
+      // The out-of-service taint releases the lock before Kubernetes has removed the Pod.
+      .filter((pod) => pod.deletionDeadline === undefined || !seemsOnLostNode(pod))
       .map((pod) =>
         podProblem('lock-lost', pod, {
           cause: `${podText(pod, lock.namespace)} runs without lock ${lock.name}. The lock may have been released by force or its Lease deleted, or the Pod was relabelled or restored from a backup`,

@@ -66,6 +66,14 @@ test('the out-of-service taint releases the lock of the Pod that it evicts at on
   ]);
 });
 
+test('a Pod whose lock the taint has released is not reported as running without it', async () => {
+  await evict();
+  await world.expectProblem('holder-node-lost', 2 * GRACE_MS);
+  response = node('Unknown', OUT_OF_SERVICE);
+  await world.time.advance(POLL_MS);
+  expect(world.problems()).toEqual([]);
+});
+
 test('a Pod that was evicted earlier keeps its lock until the taint is set', async () => {
   await evict();
   await world.time.advance(2 * GRACE_MS);
