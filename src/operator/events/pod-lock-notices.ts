@@ -36,7 +36,8 @@ export function podLockNotices(report: Report): { subject: EventSubject; notice:
     return about(report.pod, { type, reason: 'LockReleased', message });
   }
   if (report.type === 'failed' && report.pod) {
-    const message = `the operator cannot ${report.what}, and will retry: ${textOf(report.error)}`;
+    const cause = report.isConfidential ? "the operator's log has the cause" : textOf(report.error);
+    const message = `the operator cannot ${report.what}, and will retry: ${cause}`;
     return about(report.pod, { type: 'Warning', reason: 'LockFailed', message });
   }
   return [];

@@ -153,6 +153,8 @@ export type Report =
       readonly error: unknown;
       /** A Pod that cannot get its lock because of the failure. */
       readonly pod?: NamespacedPod | undefined;
+      /** Whether the error may name objects outside the namespace of `pod`. Only the log shows it then. */
+      readonly isConfidential?: boolean;
     }
   | {
       readonly type: 'orphan';

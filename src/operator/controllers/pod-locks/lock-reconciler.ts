@@ -118,10 +118,26 @@ export class LockReconciler {
       const { namespace, name } = this.#lock;
       const [first] = this.#deps.waiting.of(this.#lock);
       const what = `reconcile the Pods of lock ${name} in namespace ${namespace}`;
-      this.#context.report({ type: 'failed', what, error, pod: affected ?? first?.pod });
+      const isConfidential = !affected && this.#spansNamespaces();
+      this.#context.report({
+        type: 'failed',
+        what,
+        error,
+        pod: affected ?? first?.pod,
+        isConfidential,
+      });
       this.#isDone = false;
       return false;
     }
+  }
+
+  /** Whether Pods of another namespace use the lock, so that an error may name a Pod of another tenant. */
+  #spansNamespaces(): boolean {
+    const { holders = [], queue = [] } = this.#record ?? {};
+    return [
+      ...[...holders, ...queue].flatMap((entry) => podOfEntry(entry) ?? []),
+      ...Array.from(this.#deps.waiting.of(this.#lock), ({ pod }) => pod),
+    ].some(({ namespace }) => namespace !== this.#lock.namespace);
   }
 
   async #load(): Promise<void> {
