@@ -1,6 +1,6 @@
 import { FORMAT_VERSION, type Entry } from './entry.ts';
 import { isLockPaused, type PermitsOverride } from './permits.ts';
-import { podOfEntry } from './pod-lock/entry.ts';
+import { podOfEntry, statedPermits } from './pod-lock/entry.ts';
 
 /** How an entry holds a lock. Unknown modes count as exclusive. */
 export type Mode = 'exclusive' | 'shared' | 'permit';
@@ -17,7 +17,17 @@ export function mayHoldBeside(
     other.version <= FORMAT_VERSION && other.mode === entry.mode && other.of === entry.of;
   if (entry.mode === 'shared') return holders.every(isAlike);
   if (entry.mode !== 'permit') return holders.length === 0;
+  if (exceedsOwnLimit([...holders, entry], resized)) return false;
   return holders.every(isAlike) && weightOf([...holders, entry]) <= limitOf(entry, resized);
+}
+
+/** A resize applies to one stated number. So a Pod whose `of` was lowered may allow fewer holders than its `of` does. */
+function exceedsOwnLimit(entries: readonly Entry[], resized: PermitsOverride | undefined): boolean {
+  if (!resized) return false;
+  const weight = weightOf(entries);
+  return entries.some(
+    (one) => podOfEntry(one) && weight > limitOf({ of: statedPermits(one) }, resized),
+  );
 }
 
 /**

@@ -16,8 +16,15 @@
   valid: "!value.startsWith('exited:') || variables.spec.containers.exists(one, value == 'exited:' + one.name)"
   fix: name one of the Pod's containers
 - key: leasehold.dev/until
-  valid: "!value.startsWith('exited:') || variables.spec.?restartPolicy.orValue('Always') != 'Always'"
+  valid: >-
+    variables.spec.containers.all(one, value != 'exited:' + one.name ||
+    one.?restartPolicy.orValue(variables.spec.?restartPolicy.orValue('Always')) != 'Always')
   fix: set restartPolicy to Never or OnFailure, as this annotation does not work with restartPolicy Always
+- key: leasehold.dev/until
+  valid: >-
+    variables.spec.containers.all(one, value != 'exited:' + one.name ||
+    one.?restartPolicy.orValue('') != 'Never' || variables.spec.?restartPolicy.orValue('') == 'Never')
+  fix: set the container's restartPolicy to OnFailure, or the Pod's to Never, as the kubelet may otherwise run the container again
 - key: leasehold.dev/at-most
   valid: >-
     value.matches('^[1-9]') && value.matches('^([0-9]{1,3}h)?([0-9]{1,5}m)?([0-9]{1,7}s)?$') &&

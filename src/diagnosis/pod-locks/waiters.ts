@@ -79,12 +79,11 @@ function disagreement(lock: PodLockState): PodLockProblem | undefined {
   return undefined;
 }
 
-/** Whether the operator lets Pods share the lock at their smallest number. A process or a resize can prevent that. */
+/** Whether the operator lets Pods share the lock at their lowest number. A process prevents that. */
 function canAlignPermits(lock: PodLockState): boolean {
-  const entries = entriesOf(lock).filter(({ mode }) => mode === 'permit');
-  if (!entries.every(podOfEntry)) return false;
-  const resized = lock.record?.resized;
-  return !resized || isLockPaused(resized) || entries.every(({ of }) => of === entries[0]?.of);
+  return entriesOf(lock)
+    .filter(({ mode }) => mode === 'permit')
+    .every(podOfEntry);
 }
 
 /** The first in the queue is a Pod, and no holder excludes it. */

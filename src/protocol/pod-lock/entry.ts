@@ -42,6 +42,12 @@ export function podOfEntry(entry: Pick<Entry, 'version' | 'text'>): EntryPod | u
   return parsedPods.get(entry);
 }
 
+/** The number of permits that the entry's owner states. For a Pod, the operator may have lowered `of`. */
+export function statedPermits(entry: Entry): number {
+  const own = podOfEntry(entry) && / permits=(\d+)/.exec(entry.text)?.[1];
+  return positiveInteger(own) ?? entry.of ?? 1;
+}
+
 function parsePod(text: string): EntryPod | undefined {
   const fields = parsePairs(text);
   const uid = fields?.get('pod');

@@ -111,7 +111,9 @@ function finishedContainers(spec: Json, status: Json): string[] {
     const policy =
       containers.find(({ name }) => name === container.name)?.restartPolicy ?? spec.restartPolicy;
     const hasSucceeded = objectAt(state, 'terminated').exitCode === 0;
-    return hasEnded(state) && (policy === 'Never' || (policy === 'OnFailure' && hasSucceeded));
+    // In a new sandbox, the kubelet starts even a container with `Never` again, unless the Pod has that policy too.
+    const runsOnce = policy === 'Never' && spec.restartPolicy === 'Never';
+    return hasEnded(state) && (runsOnce || (policy === 'OnFailure' && hasSucceeded));
   };
   return list(status.containerStatuses)
     .filter(isFinished)

@@ -111,11 +111,14 @@ function fixOfUntil(until: string, spec: Json): string | undefined {
   if (until === 'end' || until === 'ready') return undefined;
   const { untilExited } = parseUntil(until);
   if (untilExited === undefined) return 'use end, ready or exited:<container>';
-  if (!list(spec.containers).some(({ name }) => name === untilExited)) {
-    return "name one of the Pod's containers";
+  const container = list(spec.containers).find(({ name }) => name === untilExited);
+  if (!container) return "name one of the Pod's containers";
+  const policy = container.restartPolicy ?? spec.restartPolicy;
+  if (policy !== 'Never' && policy !== 'OnFailure') {
+    return 'set restartPolicy to Never or OnFailure, as this annotation does not work with restartPolicy Always';
   }
-  if (spec.restartPolicy === 'Never' || spec.restartPolicy === 'OnFailure') return undefined;
-  return 'set restartPolicy to Never or OnFailure, as this annotation does not work with restartPolicy Always';
+  if (policy === 'OnFailure' || spec.restartPolicy === 'Never') return undefined;
+  return "set the container's restartPolicy to OnFailure, or the Pod's to Never, as the kubelet may otherwise run the container again";
 }
 
 function secondsOf(duration: string): number | undefined {

@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Refused } from '../../../src/kube/outcome.ts';
+import { podLockNotices } from '../../../src/operator/events/pod-lock-notices.ts';
 import { failures, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GATE, GRACE_MS, noticesAbout, PodLockWorld, STARTUP_GRACE_MS } from './pod-lock-world.ts';
+import { GATE, GRACE_MS, PodLockWorld, STARTUP_GRACE_MS } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 let operator: TestOperator;
@@ -147,6 +148,7 @@ describe('`until: exited:<container>`', () => {
     terminated: { containerID: 'containerd://1', exitCode, reason },
   });
   const running = { running: {} };
+  const onFailure = { restartPolicy: 'OnFailure' };
   const restartAll = {
     restartPolicy: 'Never',
     restartPolicyRules: [{ action: 'RestartAllContainers' }],
@@ -158,14 +160,8 @@ describe('`until: exited:<container>`', () => {
     ['ignores a failure that is retried', 'OnFailure', {}, exited(1), running, false],
     ['ignores other containers', 'Never', {}, running, exited(0), false],
     ['ignores a lost container', 'Never', {}, exited(137, 'Unknown'), running, false],
-    [
-      "respects the container's policy",
-      'Never',
-      { restartPolicy: 'Always' },
-      exited(0),
-      running,
-      false,
-    ],
+    ['ignores a failure that the container retries', 'Never', onFailure, exited(1), running, false],
+    ["ends the hold by the container's policy", 'Always', onFailure, exited(0), running, true],
     ['respects restart rules', 'Never', restartAll, exited(1), running, false],
   ])('%s', async (_, restartPolicy, settings, main, proxy, isReleased) => {
     const containers = [
@@ -182,6 +178,22 @@ describe('`until: exited:<container>`', () => {
     expect(world.entries()).toEqual(isReleased ? ['next'] : ['holder', 'next']);
     expect(operator.reports.filter(({ type }) => type === 'lost')).toEqual([]);
   });
+
+  test.each([
+    ['Never', 'Always'],
+    ['OnFailure', 'Never'],
+    ['Always', 'Never'],
+  ])(
+    'is invalid with the policies %s of the Pod and %s of the container',
+    async (restartPolicy, own) => {
+      const containers = [{ name: 'main', image: 'x', restartPolicy: own }];
+      await world.gated('pod', { until: 'exited:main' }, { restartPolicy, containers });
+      expect(world.podNamed('pod').invalid).toContain('restartPolicy');
+      // An older operator may have granted such a Pod its lock.
+      await world.report('pod', { containerStatuses: [world.containerStatus(exited(0))] });
+      expect(world.podNamed('pod').finishedContainers).toEqual([]);
+    },
+  );
 });
 
 describe('a Pod that cannot start', () => {
@@ -293,9 +305,25 @@ describe('Pods that state different numbers of permits', () => {
   });
 
   test.each([
-    ['a pause', 'limit=0 stated=4', false],
-    ['a resize', 'limit=1 stated=4', true],
-  ])('keep a lower number after %s of the higher one ends', async (_, resized, isReported) => {
+    ['2', '3', 'limit=5 stated=2'],
+    ['5', '4', 'limit=3 stated=5'],
+    ['5', '3', 'limit=8 stated=5'],
+    ['2', '4', 'limit=3 stated=2'],
+  ])(
+    'share three permits if they state %s and %s after the resize %s',
+    async (old, next, resized) => {
+      await create(old, 'a');
+      const annotations = { 'leasehold.dev/permits': resized };
+      await world.patchLease('database', { metadata: { annotations } });
+      await create(next, 'b', 'c', 'd', 'e');
+      expect(world.ungated()).toEqual(['a', 'b', 'c']);
+    },
+  );
+
+  test.each([
+    ['a pause', 'limit=0 stated=4'],
+    ['a resize', 'limit=1 stated=4'],
+  ])('keep a lower number after %s of the higher one ends', async (_, resized) => {
     const override = async (value: string | null) => {
       const annotations = { 'leasehold.dev/permits': value };
       await world.patchLease('database', { metadata: { annotations } });
@@ -305,10 +333,9 @@ describe('Pods that state different numbers of permits', () => {
     await override(resized);
     await create('2', 'b', 'c', 'd');
     await world.time.advance(5_000);
-    const notices = noticesAbout(operator, 'b').join();
+    expect(world.ungated()).toEqual(['a']);
     await override(null);
     expect(world.ungated()).toEqual(['a', 'b']);
-    expect(notices.includes('PermitsDisagree')).toBe(isReported);
   });
 });
 
@@ -326,6 +353,27 @@ describe('a second namespace', () => {
 
   beforeEach(async () => {
     await world.request({ method: 'POST', path: NAMESPACES, body: { metadata: { name: 'team' } } });
+  });
+
+  test("does not learn the names of the first one's Pods from a LockFailed Event", async () => {
+    intercept(operator.requests, (request, send) =>
+      request.method === 'POST' ? Promise.resolve(forbidden('exceeded quota')) : send(),
+    );
+    await createPod('stranger', { 'leasehold.dev/lock-namespace': 'default' });
+    await world.gated('payroll');
+    const events = () =>
+      operator.reports
+        .splice(0)
+        .flatMap(podLockNotices)
+        .filter(({ notice }) => notice.reason === 'LockFailed')
+        .map(({ subject, notice }) => `${subject.name}: ${notice.message}`)
+        .join('\n');
+    const shared = events();
+    expect(shared).toMatch(/^stranger: .*log has the cause/);
+    expect(shared).not.toContain('Pod payroll');
+    await world.request({ method: 'DELETE', path: `${NAMESPACES}/team/pods/stranger` });
+    await world.idle();
+    expect(events()).toMatch(/^payroll: .*Pod payroll/);
   });
 
   test('that is restored from a backup does not wait for the Pods of the original', async () => {

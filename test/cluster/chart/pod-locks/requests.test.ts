@@ -161,6 +161,31 @@ describe('the policy and the operator', () => {
     },
   );
 
+  // Versions with mutating policies also allow a restartPolicy on each container.
+  onlyIf(canMutate).test(
+    "both judge until: exited by the container's own restartPolicy",
+    async () => {
+      const annotations = { 'leasehold.dev/until': 'exited:main' };
+      const policies = ['Always', 'OnFailure', 'Never'];
+      const accepted: string[] = [];
+      for (const restartPolicy of policies) {
+        for (const own of policies) {
+          const spec = { containers: [{ ...CONTAINER, restartPolicy: own }], restartPolicy };
+          const invalid = await rejectionOfNew({ annotations, spec });
+          const expected = invalid === undefined ? { untilExited: 'main' } : { invalid };
+          expect(parseRequest(manual, LABELS, annotations, spec)).toMatchObject(expected);
+          if (invalid === undefined) accepted.push(`${own} in ${restartPolicy}`);
+        }
+      }
+      expect(accepted).toEqual([
+        'OnFailure in Always',
+        'OnFailure in OnFailure',
+        'OnFailure in Never',
+        'Never in Never',
+      ]);
+    },
+  );
+
   test('an option that is too long to quote is rejected with its fix', async () => {
     expect(await rejectionOfNew({ annotations: { [MODE_ANNOTATION]: 'x'.repeat(100_000) } })).toBe(
       'the annotation leasehold.dev/mode is invalid: use read or write',

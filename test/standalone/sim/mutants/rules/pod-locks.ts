@@ -304,19 +304,19 @@ export const podLocks: Rules = {
     shownBy: MISTAKE_TESTS,
   },
   'pod-permits-aligned-upwards': {
-    rule: 'to the strictest number',
+    rule: 'to the lowest number',
     without: 'More Pods hold the lock than one of them allows.',
     file: 'src/protocol/pod-lock/align-permits.ts',
-    find: 'limit(a) - limit(b)',
-    replace: 'limit(b) - limit(a)',
+    find: 'Math.min(',
+    replace: 'Math.max(',
     shownBy: MISTAKE_TESTS,
   },
-  'pod-permits-raised-during-pause': {
-    rule: 'to the strictest number',
-    without: 'After a pause or resize ends, more Pods hold the lock than one of them allows.',
-    file: 'src/protocol/pod-lock/align-permits.ts',
-    find: 'Math.min(strictest, statedPermits(entry))',
-    replace: 'strictest',
+  'pod-permits-escape-resize': {
+    rule: "within each Pod's own number",
+    without: 'After a resize, more Pods hold the lock than one of them allows.',
+    file: 'src/protocol/mode.ts',
+    find: 'exceedsOwnLimit([...holders, entry], resized)',
+    replace: 'false',
     shownBy: MISTAKE_TESTS,
   },
   'pod-unreadable-is-deleted': {
