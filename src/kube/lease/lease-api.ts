@@ -8,6 +8,7 @@ import { Permissions, isStarting } from '../transport/denials.ts';
 import type { KubeRequest, Requests } from '../transport/transport.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
+import { JSON_PATCH } from '../transport/request-body.ts';
 
 export interface LeasePatch {
   metadata: {
@@ -140,8 +141,7 @@ export function leaseApi(
       const contentType = 'application/merge-patch+json';
       return send(name, { method: 'PATCH', body, contentType }, limits);
     },
-    jsonPatch: (name, body) =>
-      send(name, { method: 'PATCH', body, contentType: 'application/json-patch+json' }),
+    jsonPatch: (name, body) => send(name, { method: 'PATCH', body, contentType: JSON_PATCH }),
     openWatch: (name, query, deadline, signal) => {
       const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
       const once = (): Promise<Outcome<WatchStream>> =>

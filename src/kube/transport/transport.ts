@@ -9,6 +9,7 @@ import { RequestSemaphore } from './request-semaphore.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { withCommonMetadata, type CommonMetadata } from '../common-metadata.ts';
+import { encodeBody } from './request-body.ts';
 
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -218,7 +219,7 @@ export class Transport implements Requests {
       path: this.#endpoint.path(path, queryString),
       headers,
       contentType,
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined ? undefined : encodeBody(body, contentType),
     };
   }
 

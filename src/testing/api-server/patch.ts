@@ -17,8 +17,8 @@ import { badRequest, invalidValue, notFound, StatusError } from './api-status.ts
 import { fieldSchema, type Schema } from './schema.ts';
 import type { Context } from './object-store.ts';
 import { checkName, routeKey, update } from './update.ts';
+import { goJson, JSON_PATCH } from '../../kube/transport/request-body.ts';
 
-const JSON_PATCH = 'application/json-patch+json';
 const MERGE_PATCH = 'application/merge-patch+json';
 const STRATEGIC_PATCH = 'application/strategic-merge-patch+json';
 
@@ -38,6 +38,7 @@ export function patch(
   const existing = context.store.get(resource.storage, routeKey(route));
   if (!existing) throw notFound(resource, name);
   const value = parse(body, contentType);
+  if (contentType === JSON_PATCH) checkTestedStrings(body, value as readonly Operation[]);
   const current = toVersion(existing, resource);
   const result = apply(current, value, contentType, resource);
   const errorStyle = contentType === STRATEGIC_PATCH ? 'converter' : 'json';
@@ -57,6 +58,19 @@ function parse(body: string, contentType: string): unknown {
   if (found === (isList ? 'array' : 'object')) return value;
   const type = isList ? '[]handlers.jsonPatchOp' : 'map[string]interface {}';
   throw badRequest(`${prefix}json: cannot unmarshal ${found} into Go value of type ${type}`);
+}
+
+/** kube-apiserver compares strings without decoding them, so a `test` fails unless it has the server's own escapes. */
+function checkTestedStrings(body: string, operations: readonly Operation[]): void {
+  const marked = body.replaceAll(
+    /("(?:[^"\\]|\\.)*")(\s*:)?/g,
+    (whole, text: string, colon?: string) =>
+      colon !== undefined || text === goJson(JSON.parse(text)) ? whole : 'false',
+  );
+  const asSent = JSON.parse(marked) as readonly Operation[];
+  for (const [index, { op, value }] of operations.entries()) {
+    if (op === 'test' && !isSameJson(value, asSent[index]?.value)) throw rejected();
+  }
 }
 
 function apply(current: Json, value: unknown, contentType: string, resource: Resource): unknown {

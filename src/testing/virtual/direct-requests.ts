@@ -8,6 +8,7 @@ import type { ApiAnswer, WatchAnswer } from '../api-server/api-request.ts';
 import type { VirtualHost } from './host.ts';
 import { renew } from './renewal.ts';
 import { VirtualStream } from './stream.ts';
+import { encodeBody } from '../../kube/transport/request-body.ts';
 
 const DEFAULT_DEADLINE_MS = 10_000;
 
@@ -126,7 +127,7 @@ export class DirectClient {
       method,
       url: `${path}?${new URLSearchParams({ ...query }).toString()}`,
       headers: this.#headers(contentType),
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      ...(body === undefined ? {} : { body: encodeBody(body, contentType) }),
     });
     return outcomeOf<T>(response);
   }

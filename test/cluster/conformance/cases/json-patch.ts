@@ -24,6 +24,14 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.get('leases/a');
   }),
+  conform('a test of a string needs the escapes of Go', '201 422 422 200', async (api) => {
+    await api.post('leases', lease('a', {}, { annotations: { text: '<>&\u2028\u2029é' } }));
+    const escaped = String.raw`\u003c\u003e\u0026\u2028\u2029`;
+    for (const text of ['<>&\u2028\u2029é', `${escaped}\\u00e9`, `${escaped}é`]) {
+      const patch = `[{"op":"test","path":"/metadata/annotations/text","value":"${text}"}]`;
+      await api.jsonPatch('leases/a', patch);
+    }
+  }),
   conform('with a stale resourceVersion', '201 409', async (api) => {
     await createLock(api);
     await api.jsonPatch('leases/a', [
