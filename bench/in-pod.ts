@@ -8,7 +8,8 @@ import type { PathOrFileDescriptor } from 'node:fs';
 // Do not use `import` here. It would load extra Node.js modules into the measured process, and so distort the result.
 const fs = process.getBuiltinModule('node:fs');
 const { syncBuiltinESMExports } = process.getBuiltinModule('node:module');
-const mounted = '/var/run/secrets/kubernetes.io/serviceaccount';
+const mounted =
+  /^\/var\/run\/secrets\/kubernetes\.io\/serviceaccount|^\/proc\/self(?=\/mountinfo$)/;
 const directory = process.env.LEASEHOLD_BENCH_SERVICE_ACCOUNT;
 
 if (directory !== undefined) {

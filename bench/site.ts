@@ -84,11 +84,12 @@ export class Site implements AsyncDisposable {
     this.#pods += 1;
     const name = `pod-${String(this.#pods)}`;
     const directory = join(this.#directory, name);
-    await this.cluster.createPod(this.namespace, name, serviceAccount);
+    const { uid } = await this.cluster.createPod(this.namespace, name, serviceAccount);
     await mkdir(directory);
     const files = {
       token: await this.cluster.podToken(this.namespace, serviceAccount, name),
       namespace: this.namespace,
+      mountinfo: `9 8 8:1 /pods/${uid}/containers/main/0 /dev/termination-log rw\n`,
       'ca.crt': this.cluster.ca,
     };
     for (const [file, text] of Object.entries(files)) await writeFile(join(directory, file), text);

@@ -118,7 +118,12 @@ export class Workers implements AsyncDisposable {
         settings,
         (message) => this.#observer.received(worker, message),
         // All workers share one compile cache.
-        { environment: { NODE_COMPILE_CACHE: join(this.#caretaker.directory, 'code') } },
+        {
+          environment: {
+            NODE_COMPILE_CACHE: join(this.#caretaker.directory, 'code'),
+            LEASEHOLD_CONTAINER: 'worker',
+          },
+        },
       );
       this.#caretaker.started(worker.pid);
       this.#slots[slot] = worker;

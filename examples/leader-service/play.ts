@@ -53,7 +53,7 @@ async function startPod(stage: Stage, pods: Pods, name: string): Promise<Pod> {
   await writeFile(kubeconfig, pods.create(name), { mode: 0o600 });
   const worker = await stage.worker(name, {
     program: new URL('main.ts', import.meta.url),
-    environment: { KUBECONFIG: kubeconfig, PORT: '0' },
+    environment: { KUBECONFIG: kubeconfig, LEASEHOLD_CONTAINER: 'main', PORT: '0' },
     onLine: (line) => say(`${name} ${line}`),
   });
   const [, port = ''] = await worker.printed(/^serves at port (\d+)$/);

@@ -110,6 +110,8 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
       printMessage(withConnectionFlags(event.error));
     } else if (event.type === 'api-warning') {
       printApiWarning(event.warning);
+    } else if (event.type === 'container-unknown') {
+      printOnce(`warning: ${event.warning}`);
     } else if (event.type === 'shard-failed') {
       printOnce(withConnectionFlags(event.error));
     } else if (event.type === 'unreadable') {

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { limitOf, idleTimeoutOf, ttlSeconds, type Duration } from '../util/duration.ts';
 import { invalid, textOf } from '../util/errors.ts';
@@ -5,7 +6,6 @@ import type { Observer, RenewalObserver } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
-import { ANY_CONTAINER } from '../protocol/lease.ts';
 import { logTo, emitProcessWarning } from './log.ts';
 import { fanOut } from './observers.ts';
 import { openTelemetry } from './open-telemetry.ts';
@@ -13,7 +13,8 @@ import type { Network } from '../lock-server/server/network.ts';
 import { announcementOf } from './announcement.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import { connectRetryPolicy } from './connect-retry.ts';
-import { containerOf, identityOf, podClaims, readMounts, type Identity } from './identity.ts';
+import { identityOf, podClaims, readMounts } from './identity.ts';
+import { ownContainer } from './own-container.ts';
 import { checkOptions } from './known-options.ts';
 import { Leasehold } from './leasehold.ts';
 import type { ConnectOptions } from './options.ts';
@@ -81,7 +82,18 @@ export async function connectTo(
       (await checkPermissions(transport, namespace, connectRetryPolicy({ clock, observe }, limit)));
     const claims = podClaims(await access.authorization(false));
     const own = identityOf(process.env, claims, cluster, options.identity);
-    const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
+    const signals = {
+      mounts: own.owner ? readMounts() : '',
+      hostname: hostname(),
+      stated: process.env.LEASEHOLD_CONTAINER,
+      tokenPodUid: claims?.uid,
+    };
+    const { problem, ...location } = ownContainer(own.owner, signals, isForOthers);
+    if (problem !== undefined) {
+      const warning = `if this process crashes, its locks and elections wait for their TTL, because ${problem}`;
+      observe({ type: 'container-unknown', warning });
+    }
+    const identity = { ...own, ...location };
     const announcement = announcementOf(process.env, cluster);
     let stopListening = (): void => undefined;
     const leasehold = new Leasehold(
@@ -136,14 +148,6 @@ async function untilAllClosed(closing: Promise<void>): Promise<void> {
  */
 function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
-}
-
-/**
- * Returns the name of this process's container. The operator treats the termination of that container as proof that
- * this process is dead.
- */
-function ownContainer({ owner }: Identity): string | undefined {
-  return owner && containerOf(process.env, readMounts(), owner.uid);
 }
 
 function observerOf(

@@ -30,6 +30,7 @@ interface ElectionsContext {
   readonly identity: string;
   readonly container: string | undefined;
   readonly podUid: string | undefined;
+  readonly isTermWatched: boolean;
 }
 
 interface CachedElection {
@@ -81,11 +82,11 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, deps, tasks, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks, podUid } = this.#context;
+    const { announcer = SILENT, locks, podUid, isTermWatched } = this.#context;
     const pod = podUid === undefined ? undefined : { uid: podUid, container };
     const keepListed = candidateList({ deps, locks });
     const context = { api, deps, name, status, principal, announcer, keepListed, container, pod };
-    const election = new Election(context, tasks, settings);
+    const election = new Election({ ...context, isTermWatched }, tasks, settings);
     // If the client is already closed, close the new election too, so that it rejects all calls.
     if (this.#closed) void election.close();
     return election;

@@ -14,9 +14,14 @@ export interface Identity {
   readonly owner: OwnerReference | undefined;
   /**
    * The name of this process's container, if known. It is `ANY_CONTAINER` if this process holds locks on behalf of
-   * programs in other containers.
+   * programs in other containers, and `UNKNOWN_CONTAINER` if it may not run in the Pod at all.
    */
   readonly container?: string | undefined;
+  /**
+   * Whether the Pod or the container may be wrong. The process then watches its session and terms, because the
+   * operator could end them while it is alive.
+   */
+  readonly isUnverified?: boolean;
 }
 
 /** The JWT claims that identify the Pod in a service account token. */
@@ -92,32 +97,6 @@ export function candidateIdentity(name: string): string {
 /** Removes the suffix that {@link candidateIdentity} adds. Returns other identities unchanged. */
 export function processNameOf(identity: string): string {
   return identity.replace(/(?<=.)_[0-9a-f]{8}$/s, '');
-}
-
-/**
- * The kubelet mounts a file into each container. The host path of that file contains the Pod's uid and the container's
- * name.
- */
-const KUBELET_MOUNT = /\/pods\/([0-9a-f-]{36})\/containers\/([a-z0-9]([-a-z0-9]*[a-z0-9])?)\/\S+ /;
-
-/**
- * Returns the name of this process's container, as in the Pod's spec. Uses `LEASEHOLD_CONTAINER` if set, and otherwise
- * derives the name from the kubelet's mounts.
- *
- * @param mounts - the text of `/proc/self/mountinfo`
- * @param podUid - the uid of our Pod. Mounts of other Pods, as in nested containers, are ignored.
- */
-export function containerOf(
-  env: NodeJS.ProcessEnv,
-  mounts: string,
-  podUid: string,
-): string | undefined {
-  if (env.LEASEHOLD_CONTAINER) return env.LEASEHOLD_CONTAINER;
-  for (const line of mounts.split('\n')) {
-    const [, uid, name] = KUBELET_MOUNT.exec(line) ?? [];
-    if (uid === podUid) return name;
-  }
-  return undefined;
 }
 
 /** Reads `/proc/self/mountinfo`. Returns an empty string if the system has no such file. */

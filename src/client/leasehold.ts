@@ -128,6 +128,7 @@ export class Leasehold implements AsyncDisposable {
       restAfter,
       principal,
       announcer,
+      isWatched: identity.isUnverified ?? false,
     };
     this.#clientSessions = new Sessions(api, deps, withLongTtl(sessionSettings));
     const context = {
@@ -149,6 +150,7 @@ export class Leasehold implements AsyncDisposable {
       ...forElections,
       container: identity.container,
       podUid: identity.owner?.uid,
+      isTermWatched: sessionSettings.isWatched,
     });
     this.#groups = new Groups(context);
     this.#shards = new AllShards(context);

@@ -88,6 +88,7 @@ const LINES = {
     unreadable: (event) => `Lease ${event.lease} cannot be read: ${event.detail}`,
     'api-trouble': (event) => event.error,
     'api-warning': (event) => `the API server warns: ${event.warning}`,
+    'container-unknown': (event) => event.warning,
     'server-trouble': (event) => event.error,
     'leadership-warning': (event) =>
       `the renewal of election ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
@@ -131,6 +132,7 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'run-failed',
   'shard-failed',
   'api-warning',
+  'container-unknown',
   'holder-silent',
   'close-waits',
 ]);

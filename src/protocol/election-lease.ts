@@ -4,6 +4,7 @@ import { lastTermAnnotation, type TermEnding } from './last-term.ts';
 import {
   ANY_CONTAINER,
   CONTAINER_ANNOTATION,
+  UNKNOWN_CONTAINER,
   ENABLED,
   HOLDER_PRINCIPAL_ANNOTATION,
   LEADER_LABEL_LABEL,
@@ -203,7 +204,8 @@ export function withPrincipal(lease: Lease, principal: string | undefined): Leas
  * but keeps a container name that was set by hand.
  */
 export function withContainer(lease: Lease, container: string | undefined): Lease {
-  const isForOthers = container === ANY_CONTAINER;
+  // A leader in an unknown container may be a sidecar, and older operators read only this annotation.
+  const isForOthers = container === ANY_CONTAINER || container === UNKNOWN_CONTAINER;
   if (!isForOthers && lease.metadata.annotations?.[CONTAINER_ANNOTATION] !== ANY_CONTAINER)
     return lease;
   return annotated(lease, { [CONTAINER_ANNOTATION]: isForOthers ? ANY_CONTAINER : undefined });

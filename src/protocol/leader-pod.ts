@@ -6,7 +6,7 @@ import { annotated, LEADER_POD_ANNOTATION, type Lease } from './lease.ts';
 /** Where the leader of an election runs. The Pod is in the namespace of the Lease. */
 export interface LeaderPod {
   readonly uid: string;
-  /** Undefined if unknown, and `ANY_CONTAINER` if programs in other containers rely on the leader. */
+  /** A name, `ANY_CONTAINER` or `UNKNOWN_CONTAINER`. Undefined if the leader knows only its Pod. */
   readonly container: string | undefined;
 }
 

@@ -39,6 +39,11 @@ export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
  * is named `*`. The session is dead only when all containers of its Pod have terminated.
  */
 export const ANY_CONTAINER = '*';
+/**
+ * A special value of `CONTAINER_ANNOTATION`: the process may run anywhere, so nothing about its Pod proves its death.
+ * Omitting the annotation would claim that it runs in one of the Pod's containers.
+ */
+export const UNKNOWN_CONTAINER = '?';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
 export const PERMITS_ANNOTATION = 'leasehold.dev/permits';
 export const VOID_ANNOTATION = 'leasehold.dev/void';

@@ -3,7 +3,7 @@ import { ExponentialBackoff } from '../util/backoff.ts';
 import { inBackground, type Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
 import type { Renewal } from '../util/events.ts';
-import { microTime, type Lease } from '../protocol/lease.ts';
+import { microTime, versionOf, type Lease } from '../protocol/lease.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { LeaseApi, RequestLimits } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
@@ -140,6 +140,13 @@ export class KeepAlive {
     else this.#send();
   }
 
+  /** Loses the Lease at once if a watch shows that it was taken. A watch may lag, so older states do not count. */
+  onWatched(lease: Lease): void {
+    if (versionOf(lease) <= versionOf(this.#lease)) return;
+    const loss = this.#lossOf(lease);
+    if (loss) this.#lose(loss);
+  }
+
   /** Stops renewing; the Lease is left as it is. Waits for a renewal in flight, until that is overdue. */
   async end(): Promise<void> {
     if (this.#state === 'kept') this.#state = 'ended';
@@ -220,6 +227,7 @@ export class KeepAlive {
       isOutdated: false,
     });
     pending.inFlight += 1;
+    // Schedule the next request first, so that renewals continue even if this one throws.
     this.#sendAt(overdueAt);
     void inBackground(this.#clock, () => this.#renew(pending)).finally(() => {
       pending.inFlight -= 1;
@@ -316,8 +324,10 @@ export class KeepAlive {
    */
   #lossIn(read: LeaseOutcome): Loss | undefined {
     if (isMissing(read)) return { reason: 'deleted', detail: 'the Lease was deleted' };
-    if (read.kind !== 'done') return undefined;
-    const lease = read.body;
+    return read.kind === 'done' ? this.#lossOf(read.body) : undefined;
+  }
+
+  #lossOf(lease: Lease): Loss | undefined {
     if (lease.metadata.uid !== this.#lease.metadata.uid) {
       return { reason: 'deleted', detail: 'the Lease was deleted and recreated' };
     }

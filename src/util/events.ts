@@ -109,6 +109,8 @@ export type LeaseholdEvent =
    * text is emitted only once.
    */
   | { type: 'api-warning'; warning: string }
+  /** This process cannot tell in which container it runs, so the operator will not free its locks before their TTL. */
+  | { type: 'container-unknown'; warning: string }
   /** A call is waiting for a lock, but none of the lock servers named `server` is currently serving that lock. */
   | { type: 'server-trouble'; server: string; error: string }
   /**

@@ -2,6 +2,7 @@ import { hasEnded, isObservedExit } from '../../protocol/container-state.ts';
 import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
 import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
 import { podHealth, seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
+import { defaultHostname } from '../../protocol/pod-hostname.ts';
 
 /** The label that the operator sets on a leader's Pod. Its value names the election. */
 export const LEADER_LABEL = 'leasehold.dev/leader';
@@ -30,6 +31,8 @@ export interface ObservedContainer {
   readonly name: string;
   /** Whether it is an init container, which ends before the others start. */
   readonly isInit: boolean;
+  /** Set for a container that was added to the running Pod, as by `kubectl debug`. */
+  readonly isEphemeral?: true;
   /** Whether the container may be running or may still start, because the kubelet has not reported its termination. */
   readonly mayRun: boolean;
   /**
@@ -70,8 +73,6 @@ export interface ObservedPod {
   readonly containers: readonly ObservedContainer[];
 }
 
-const MAX_HOSTNAME_LENGTH = 63;
-
 /**
  * Converts a Pod into its cached form. Returns undefined if the object is not a Pod.
  *
@@ -100,6 +101,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
       return {
         name: containerName,
         isInit,
+        ...(inSpec === 'ephemeralContainers' && { isEphemeral: true }),
         mayRun: !known || !hasEnded(objectAt(known, 'state')),
         runsSince: known ? startOfRun(known) : 0,
         terminations: known ? terminationsOf(known, writtenAt) : [],
@@ -143,7 +145,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
 function hostnameOf(name: string, spec: Json): string | undefined {
   if (spec.hostNetwork === true) return undefined;
   const chosen = text(spec.hostnameOverride) || text(spec.hostname);
-  return chosen || name.slice(0, MAX_HOSTNAME_LENGTH).replace(/[-.]+$/, '');
+  return chosen || defaultHostname(name);
 }
 
 function longHostnameOf(

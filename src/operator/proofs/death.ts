@@ -111,7 +111,9 @@ export function timeToRenew(lease: Lease, ttl: number): number {
 
 /** Whether a sidecar in this Pod may serve programs elsewhere, because it uses the host network or is alone. */
 export function mayServeOutside({ hostname, containers }: ObservedPod): boolean {
-  return hostname === undefined || containers.length < 2;
+  // An init container or a debug container does not show that the sidecar is there for this Pod.
+  const lasting = containers.filter(({ isInit, isEphemeral }) => !isInit && !isEphemeral);
+  return hostname === undefined || lasting.length < 2;
 }
 
 /**

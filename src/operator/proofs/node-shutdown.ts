@@ -1,5 +1,10 @@
 import { leaderPodOf } from '../../protocol/leader-pod.ts';
-import { ANY_CONTAINER, CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import {
+  ANY_CONTAINER,
+  CONTAINER_ANNOTATION,
+  UNKNOWN_CONTAINER,
+  type Lease,
+} from '../../protocol/lease.ts';
 import { isSession, isSessionRevoked, renewedAtServer } from '../../protocol/session-lease.ts';
 import type { ObservedPod } from '../cache/observed-pod.ts';
 import { mayServeOutside, RESOLUTION_MS, timeToRenew } from './death.ts';
@@ -35,6 +40,7 @@ export function leaseOnNode(
   const pod = holder && pods.get(holder.uid);
   const renewedAt = renewedAtServer(lease);
   if (!pod || renewedAt === undefined || serverTime === undefined) return undefined;
+  if (holder.container === UNKNOWN_CONTAINER) return undefined;
   if (holder.container === ANY_CONTAINER && mayServeOutside(pod)) return undefined;
   const ttl = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000;
   const age = serverTime - renewedAt;

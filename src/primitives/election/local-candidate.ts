@@ -37,6 +37,8 @@ export interface ElectionContext {
   readonly container?: string | undefined;
   /** Undefined unless this process runs in a Pod of the election's namespace. */
   readonly pod?: LeaderPod | undefined;
+  /** Whether the leader watches its Lease, to notice at once if the operator takes it for dead. */
+  readonly isTermWatched?: boolean;
 }
 
 /**

@@ -14,6 +14,7 @@ import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import { MAX_TIMEOUT_MS, type LeaseApi, type RequestLimits } from '../../kube/lease/lease-api.ts';
+import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { KeepAlive, type Loss } from '../../session/keep-alive.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -46,6 +47,7 @@ export class TermLease {
   readonly #candidate: LocalCandidate;
   readonly #keepAlive: KeepAlive;
   readonly #acquireTime: string;
+  #view: LeaseView | undefined;
   #published: Published;
   /** The values passed to `publish()` that the API server has not stored yet, oldest first. */
   readonly #publications: Publication[] = [];
@@ -89,6 +91,7 @@ export class TermLease {
             observe({ type: 'leadership-warning', election, validForMs: until - clock.now() });
           },
           onLost: (loss) => {
+            this.#view?.stopWatch();
             // Tell the supervisor that the term has ended. Skip this if the term has expired: the Lease then still
             // names this process as the leader, so the supervisor may have to release the Lease.
             if (loss.reason !== 'expired') this.#endAnnouncement();
@@ -109,6 +112,7 @@ export class TermLease {
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
     announcer.seen?.(name.lease, this.#keepAlive.lease);
     this.#keepAlive.start();
+    if (this.#candidate.context.isTermWatched && this.valid) this.#watch();
   }
 
   get valid(): boolean {
@@ -134,6 +138,7 @@ export class TermLease {
 
   /** Stops renewing, and leaves the Lease as it is. */
   end(): Promise<void> {
+    this.#view?.stopWatch();
     return this.#keepAlive.end();
   }
 
@@ -151,7 +156,7 @@ export class TermLease {
     // Forget this term's writes, because they allow this process to retake the Lease before other candidates can. A
     // leader that resigns must not have that advantage, even if releasing the Lease fails.
     this.#writes.clear();
-    await this.#keepAlive.end();
+    await this.end();
     const { retryPeriod, leaseDuration, renewDeadline } = this.#candidate.settings;
     const { validUntil } = this.#keepAlive;
     const done = new AbortController();
@@ -224,6 +229,17 @@ export class TermLease {
     const sentAt = this.#writes.get(lease.spec?.renewTime ?? '');
     if (sentAt === undefined || resignRequest(lease)) return undefined;
     return this.workHasEnded ? Number.NEGATIVE_INFINITY : sentAt;
+  }
+
+  #watch(): void {
+    const { api, name, deps } = this.#candidate.context;
+    const view = new LeaseView(api, name.lease, deps);
+    view.subscribe(() => {
+      const lease = view.state()?.lease;
+      if (lease) this.#keepAlive.onWatched(lease);
+    });
+    view.startWatch();
+    this.#view = view;
   }
 
   #endReason(lease: Lease, isLast: boolean): TermEnding {

@@ -284,7 +284,7 @@ describe('an installed Helm release', () => {
   });
 
   function start(kubeconfig: string, ...words: readonly string[]): Program {
-    return Program.start(words, { KUBECONFIG: kubeconfig });
+    return Program.start(words, { KUBECONFIG: kubeconfig, LEASEHOLD_CONTAINER: 'main' });
   }
 
   /** Starts `leasehold exec`, which holds the lock or waits for it. */

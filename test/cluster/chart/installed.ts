@@ -128,5 +128,5 @@ function lines(text: string): string[] {
 
 /** Runs the CLI and waits for it to exit. */
 export function leasehold(kubeconfig: string, ...args: readonly string[]): Promise<Finished> {
-  return Program.start(args, { KUBECONFIG: kubeconfig }).finished;
+  return Program.start(args, { KUBECONFIG: kubeconfig, LEASEHOLD_CONTAINER: 'main' }).finished;
 }

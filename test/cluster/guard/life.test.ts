@@ -24,6 +24,7 @@ import {
 } from './lock-entries.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
+import { withMountsOf } from '../../support/mounts.ts';
 
 /**
  * Tests the library in a namespace that enforces the guard. This file covers elections and the recovery from dead
@@ -308,8 +309,8 @@ test('with the RBAC verb `settle`, the operator releases the Lease of a terminat
   await cluster.grant(namespace, subject, OPERATOR_RULES);
   await guarded.allow('operator', 'settle');
   const { program } = await startSyncedOperator(namespace, { KUBECONFIG: operator.kubeconfig });
-  const stand = async ({ name, kubeconfig }: typeof first): ReturnType<typeof client> =>
-    client(cluster, namespace, { kubeconfig, identity: name });
+  const stand = async ({ name, uid, kubeconfig }: typeof first): ReturnType<typeof client> =>
+    withMountsOf(uid, () => client(cluster, namespace, { kubeconfig, identity: name }));
   // Long enough that no takeover in this test is caused by an expired Lease.
   const times = { leaseDuration: '600s', renewDeadline: '500s', retryPeriod: '400s' } as const;
   const options = { ...times, leaderLabel: true } as const;

@@ -1,11 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../../src/index.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
-import { leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
+import { client, leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
+import { withMountsOf } from '../../support/mounts.ts';
 
 const fixture = useFixture();
 
@@ -35,6 +36,40 @@ describe('connect()', () => {
       expect(await leaseNames(cluster, where)).toEqual([]);
     }
     await cluster.deleteNamespace(other);
+  });
+
+  it.each([
+    {
+      pod: 'shared',
+      isMounted: true,
+      stated: 'logs',
+      remedy: 'Remove the variable',
+      fixed: undefined,
+    },
+    {
+      pod: 'hidden',
+      isMounted: false,
+      stated: undefined,
+      remedy: 'set LEASEHOLD_CONTAINER',
+      fixed: 'main',
+    },
+  ])('warns and names no container, until you follow the advice $remedy', async (given) => {
+    const { cluster, namespace } = fixture();
+    const { uid, kubeconfig } = await fixture().pod(given.pod, 'billing', applicationRules());
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const connectWith = async (variable: string | undefined) => {
+      vi.stubEnv('LEASEHOLD_CONTAINER', variable);
+      const own = await withMountsOf(given.isMounted ? uid : undefined, () =>
+        client(cluster, namespace, { kubeconfig }),
+      );
+      await using leasehold = own.leasehold;
+      await leasehold.lock('located').acquire();
+      const { metadata } = await fixture().mustLease((await own.event('session-started')).session);
+      const warning = own.events.find((event) => event.type === 'container-unknown')?.warning;
+      return [metadata.annotations?.['leasehold.dev/container'], warning];
+    };
+    expect(await connectWith(given.stated)).toEqual(['?', expect.stringContaining(given.remedy)]);
+    expect(await connectWith(given.fixed)).toEqual(['main', undefined]);
   });
 
   onlyIf(!isEmbedded).test(

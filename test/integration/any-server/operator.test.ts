@@ -7,6 +7,7 @@ import { applicationRules } from '../../../harness/cluster/application.ts';
 import { reportEnd } from './kubelet.ts';
 import { startSyncedOperator } from './synced-operator.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
+import { withMountsOf } from '../../support/mounts.ts';
 
 const fixture = useFixture();
 /** Longer than any test, so that no lock is freed by TTL expiry. */
@@ -31,7 +32,9 @@ interface TestPod {
 /** Creates a Pod and a client that uses the Pod's token. */
 async function pod(name: string): Promise<TestPod> {
   const { uid, kubeconfig } = await fixture().pod(name, 'application', applicationRules());
-  const leasehold = await connect({ kubeconfig, namespace: fixture().namespace, ttl: TTL });
+  const leasehold = await withMountsOf(uid, () =>
+    connect({ kubeconfig, namespace: fixture().namespace, ttl: TTL }),
+  );
   return { name, uid, leasehold };
 }
 

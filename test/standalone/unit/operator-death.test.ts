@@ -168,6 +168,12 @@ describe("a sidecar's session", () => {
     });
   });
 
+  it('is dead when a native sidecar and its program have terminated', () => {
+    const spec = { initContainers: [{ name: 'sidecar', restartPolicy: 'Always' }] };
+    const status = { initContainerStatuses: [{ name: 'sidecar', ...sidecar }] };
+    expect(proof(pod({ statuses: { main }, spec, status }), lease)).toBeDefined();
+  });
+
   it('is not dead if it began after the terminations', () => {
     const later = session('11:30:05.500000', ANY_CONTAINER);
     expect(proof(pod({ statuses: { sidecar, main } }), later)).toBeUndefined();
@@ -184,6 +190,16 @@ describe("a sidecar's session", () => {
       'an init container may run': pod({
         statuses: { sidecar, main },
         spec: { initContainers: [{ name: 'migrate' }] },
+      }),
+      'it is alone but for a finished init container': pod({
+        statuses: { sidecar },
+        spec: { initContainers: [{ name: 'setup' }] },
+        status: { initContainerStatuses: [{ name: 'setup', ...main }] },
+      }),
+      'it is alone but for a finished debug container': pod({
+        statuses: { sidecar },
+        spec: { ephemeralContainers: [{ name: 'debug' }] },
+        status: { ephemeralContainerStatuses: [{ name: 'debug', ...main }] },
       }),
       'the Pod uses the host network': pod({
         statuses: { sidecar, main },

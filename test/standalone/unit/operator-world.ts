@@ -75,7 +75,7 @@ export class OperatorWorld {
   }
 
   /** Starts a process in the Pod with this UID, or outside any Pod if `uid` is empty. */
-  process(name: string, uid: string, container?: string, ttl = TTL_SECONDS) {
+  process(name: string, uid: string, container?: string, ttl = TTL_SECONDS, isUnverified = false) {
     const host = new VirtualHost(this.time);
     const requests = new DirectRequests(this.handler, host, this.handler.tokens.ofUser(name));
     const owner = uid === '' ? undefined : { apiVersion: 'v1', kind: 'Pod', name, uid };
@@ -86,7 +86,7 @@ export class OperatorWorld {
     const leasehold = new Leasehold(
       requests,
       { clock: host, random: Math.random, observe: () => undefined, onRenewal },
-      { namespace: NAMESPACE, identity: { name, owner, container }, ttl },
+      { namespace: NAMESPACE, identity: { name, owner, container, isUnverified }, ttl },
       () => undefined,
     );
     return {

@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ANY_CONTAINER, TIMING_ANNOTATION } from '../../../src/protocol/lease.ts';
+import {
+  ANY_CONTAINER,
+  TIMING_ANNOTATION,
+  UNKNOWN_CONTAINER,
+} from '../../../src/protocol/lease.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import {
   failures,
@@ -119,6 +123,10 @@ describe('the out-of-service taint', () => {
     [
       'a sidecar that may serve other nodes',
       async () => evict(await powerOff(await holder(ANY_CONTAINER))),
+    ],
+    [
+      'a process that may run outside its Pod',
+      async () => evict(await powerOff(await holder(UNKNOWN_CONTAINER))),
     ],
     [
       'a node whose kubelet reports',
