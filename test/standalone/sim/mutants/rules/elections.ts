@@ -142,13 +142,13 @@ export const elections: Rules = {
     without:
       'A leader keeps relying on its term until the response to its release, although the release may already be stored.',
     file: 'src/primitives/election/term-lease.ts',
-    find: 'await this.#keepAlive.end();',
+    find: 'await this.end();',
     replace: '',
     also: [
       {
         find: 'if (outcome) this.#endAnnouncement();',
         replace: `
-          await this.#keepAlive.end();
+          await this.end();
           if (outcome) this.#endAnnouncement();
         `,
       },
