@@ -12,8 +12,9 @@ from typing import Mapping
 from . import _time
 from ._errors import LeaseholdError, LockLost, LockTimeout, Unavailable, unreachable
 from ._event import Event
-from ._http import Json, Transport
+from ._http import OWNER, Json, Transport
 from ._process import current_process
+from ._process_connection import ProcessConnection
 
 logger = logging.getLogger("leasehold")
 
@@ -35,6 +36,8 @@ class Grant:
     release_reason: str | None
     tick: datetime | None
     try_number: int
+    owner: ProcessConnection | None
+    """The connection at whose end the sidecar releases the hold."""
 
 
 class Claim:
@@ -178,4 +181,5 @@ def _parse_grant(body: Json, sent: float) -> Grant:
         release_reason=body.get("releaseRequested"),
         tick=_time.parse_timestamp(tick) if tick else None,
         try_number=body.get("tryNumber", 1),
+        owner=body.get(OWNER),
     )

@@ -53,6 +53,7 @@ class Held:
         self.release_requested = Event()
         self.should_stop = Event(self._remaining)
         self._claim = claim
+        self._owner = grant.owner
         self._valid_until = grant.valid_until
         self._held_for = self._max_held_for = grant.held_for
         self._renew_at = _renewal_time(grant)
@@ -198,6 +199,9 @@ class Held:
         if not self._claim.process.is_current:
             self._end(forked(self.name))
             return 0
+        if self._owner and self._owner.fd is None:
+            self._lose("the program has closed the descriptor of its connection to the sidecar")
+            return 0
         remaining = self._valid_until - _time.now()
         if remaining > 0 and not self.lost._is_set:
             return remaining
@@ -214,6 +218,9 @@ class Held:
         if self._last_error:
             return str(self._last_error)
         return f"{at_most}the process was paused or too busy to renew it"
+
+    def _lose(self, reason: str) -> None:
+        self._end(LockLost("LOST", f"{self.name!r} was lost: {reason}", 410))
 
     def _end(self, loss: LockLost | None) -> None:
         self._endings.append(loss)
@@ -245,6 +252,16 @@ class Held:
             start_or_warn(self._keep_alive)
 
     def _keep_alive(self) -> None:
+        try:
+            self._renew_until_end()
+        except BaseException as error:
+            # Without this thread, nothing would notice a loss.
+            try:
+                self._lose(f"its renewal thread has ended with {error!r}")
+            finally:
+                self._valid_until = 0  # This works even without free memory.
+
+    def _renew_until_end(self) -> None:
         while (remaining := self._remaining()) > 0:
             until_renewal = self._renew_at - _time.now()
             try:

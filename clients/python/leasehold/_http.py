@@ -6,15 +6,14 @@ import http.client
 import json
 import os
 import re
-import select
 import socket
-import threading
 import traceback
 from collections import deque
 from contextlib import closing, suppress
 from typing import Any, Callable, Dict, Mapping, Protocol
 from urllib.parse import quote, urlsplit
 
+from ._descriptors import GuardedSocket, current_runtime
 from ._errors import Unavailable, error_for, unreachable
 from ._process import Process, current_process
 from ._process_connection import ProcessConnection
@@ -25,9 +24,11 @@ Json = Dict[str, Any]
 MAX_IDLE_CONNECTIONS = 16
 # A reused connection that breaks within so many seconds was closed by the sidecar while idle.
 STALE_CONNECTION_WINDOW = 1.0
-SIGNAL_CHECK_INTERVAL = 0.5
 # The sidecar responds to these requests from memory, and an acquisition works without them.
 PREPARE_TIMEOUT = 2.0
+
+# The transport adds this key to a response: the `ProcessConnection` that the request has named.
+OWNER = "_owner"
 
 _NETWORK_PACKAGES = {"socket", "http", "gevent", "eventlet"}
 
@@ -51,26 +52,18 @@ class Transport(Protocol):
 
 
 class Connection(http.client.HTTPConnection):
-    def __init__(self, host: str, port: int) -> None:
-        super().__init__(host, port)
-        self.runtime = _runtime()
+    sock: Any
+    guard: GuardedSocket | None = None
+    """Unlike `sock`, it stays set after a response with `Connection: close`."""
 
-    def await_response(self, deadline: float) -> None:
-        """Waits in short steps, so that the main thread runs its pending signal handlers.
+    def connect(self) -> None:
+        super().connect()
+        self.sock = self.guard = GuardedSocket(self.sock)
 
-        A signal does not interrupt a system call that begins just after it, or that blocks another
-        thread than the one that received it. An unlimited wait would then ignore a SIGTERM forever.
-        """
-        is_main = self.runtime is None and threading.current_thread() is threading.main_thread()
-        if not is_main or not hasattr(select, "poll"):
-            return
-        poller = select.poll()
-        poller.register(self.sock, select.POLLIN)
-        while (remaining := deadline - timer()) > 0:
-            if poller.poll(min(remaining, SIGNAL_CHECK_INTERVAL) * 1000):
-                return
-        # The read that follows raises the timeout.
-        self.sock.settimeout(0.001)
+    def dispose(self) -> None:
+        self.close()
+        if self.guard:
+            self.guard.dispose()
 
 
 class HttpTransport:
@@ -106,9 +99,9 @@ class HttpTransport:
         target = self._prefix + path
         if query:
             target += "?" + "&".join(f"{key}={quote(value)}" for key, value in query.items())
-        headers = {}
-        if _ends_with_process(query) and (own := self._process_connection()) and own.is_registered:
-            headers["Leasehold-Process"] = own.id
+        own = self._process_connection() if _ends_with_process(query) else None
+        owner = own if own and own.is_registered and own.covers_forks() else None
+        headers = {"Leasehold-Process": owner.id} if owner else {}
         status, content = self._exchange(method, target, headers, timeout)
         try:
             body = json.loads(content)
@@ -116,7 +109,7 @@ class HttpTransport:
             body = None
         if isinstance(body, dict):
             if status == 200 and "name" in body:
-                return body
+                return {**body, OWNER: owner}
             if "code" in body and "message" in body:
                 raise error_for(body["code"], body["message"], status)
         raise unreachable(self.url, f"another server responded with status {status}")
@@ -146,7 +139,7 @@ class HttpTransport:
         started = timer()
         try:
             connection.connect()
-            port = connection.sock.getsockname()[1]
+            port = connection.sock.checked().getsockname()[1]
             connection.request("POST", f"{self._prefix}/processes/{own.id}?port={port}")
             # `getresponse` would close the socket after a `Connection: close`.
             with closing(http.client.HTTPResponse(connection.sock)) as response:
@@ -156,7 +149,7 @@ class HttpTransport:
             self._read_headers(response)
             if response.status == 200:
                 process.registered.append(own)
-                own.adopt(connection.sock)
+                own.adopt(connection.sock.checked())
             elif response.status < 500:
                 own.reject()
         except (OSError, http.client.HTTPException) as error:
@@ -186,10 +179,9 @@ class HttpTransport:
             started = timer()
             try:
                 connection.timeout = timeout
-                if connection.sock is not None:
-                    connection.sock.settimeout(timeout)
+                if connection.guard:
+                    connection.guard.set_timeout(timeout)
                 connection.request(method, target, headers=headers)
-                connection.await_response(started + timeout)
                 with connection.getresponse() as response:
                     result = response.status, response.read()
                 self._read_headers(response)
@@ -204,7 +196,7 @@ class HttpTransport:
                     raise unreachable(self.url, "the process has forked") from error
                 connection = None
             else:
-                if len(idle) < MAX_IDLE_CONNECTIONS:
+                if connection.sock is not None and len(idle) < MAX_IDLE_CONNECTIONS:
                     idle.append(connection)
                 else:
                     _close(process, connection)
@@ -217,22 +209,12 @@ def _ends_with_process(query: Mapping[str, str]) -> bool:
     return "id" in query and "hold" not in query and os.name == "posix"
 
 
-def _runtime() -> object:
-    """Identifies who may reuse a connection that is opened now.
-
-    A standard socket would block all greenlets after monkey-patching, and a green socket works
-    only in the native thread that opened it.
-    """
-    is_green = socket.socket.__module__.startswith(("gevent", "eventlet"))
-    return threading.get_native_id() if is_green else None
-
-
 def _take_idle(process: Process, idle: deque[Connection]) -> Connection | None:
     try:
         connection = idle.pop()
     except IndexError:
         return None
-    if connection.runtime == _runtime():
+    if (guard := connection.guard) and guard.runtime == current_runtime() and guard.verify():
         return connection
     _close(process, connection)
     return None
@@ -240,7 +222,7 @@ def _take_idle(process: Process, idle: deque[Connection]) -> Connection | None:
 
 def _close(process: Process, connection: Connection) -> None:
     process.connections.discard(connection)
-    connection.close()
+    connection.dispose()
 
 
 def _is_network_error(error: BaseException, *, timed_out: bool) -> bool:
@@ -254,4 +236,5 @@ def _is_network_error(error: BaseException, *, timed_out: bool) -> bool:
     if isinstance(error, (TimeoutError, socket.timeout)) and error.errno is None and not timed_out:
         return False
     *_, (origin, _line) = traceback.walk_tb(error.__traceback__)
-    return str(origin.f_globals.get("__name__")).partition(".")[0] in _NETWORK_PACKAGES
+    module = str(origin.f_globals.get("__name__"))
+    return module == GuardedSocket.__module__ or module.partition(".")[0] in _NETWORK_PACKAGES

@@ -22,22 +22,28 @@ def call_later(process: Process, callback: Callable[[], None]) -> None:
     def run_pending() -> None:
         # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
         process.keepalives_scheduled = True
-        time.sleep(KEEPALIVE_DELAY)
+        _delay()
         process.keepalives_scheduled = False
         batch = []
         with suppress(IndexError):
             while True:
                 batch.append(process.pending_keepalives.popleft())
         # The latest callback has only just been added.
-        time.sleep(KEEPALIVE_DELAY)
+        _delay()
         for pending in batch:
             pending()
 
     start_or_warn(run_pending)
 
 
+def _delay() -> None:
+    # Other holds depend on this thread, so an exception such as GreenletExit only ends the delay.
+    with suppress(BaseException):
+        time.sleep(KEEPALIVE_DELAY)
+
+
 def start_or_warn(target: Callable[[], None]) -> None:
     try:
         start_thread(target)
-    except RuntimeError as error:
+    except (RuntimeError, MemoryError) as error:
         logger.warning("Cannot start the renewal thread, so the hold will expire: %s", error)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import _thread
 import atexit
 import os
-import socket
 import threading
 from collections import deque
 from contextlib import suppress
@@ -30,6 +29,7 @@ class Process:
         """The TTL of each sidecar URL that has responded, or 0 if it states none."""
         self.pending_keepalives: deque[Callable[[], None]] = deque()
         self.keepalives_scheduled = False
+        self.has_forked = False
 
     @property
     def is_current(self) -> bool:
@@ -46,6 +46,17 @@ def current_process() -> Process:
     return _process
 
 
+def has_children() -> bool:
+    """Whether a child process runs or awaits its `wait`. This reaps no child."""
+    if not hasattr(os, "waitid"):  # macOS before Python 3.13
+        return current_process().has_forked
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
 def start_thread(target: Callable[[], object], *, daemon: bool = True) -> None:
     if _thread.start_new_thread.__module__ == "_thread":
         threading.Thread(target=target, name="leasehold", daemon=daemon).start()
@@ -60,19 +71,17 @@ def _reset_after_fork() -> None:
     for idle in inherited.idle_connections.values():
         for connection in idle:
             inherited.connections.discard(connection)
-            connection.close()
-    if not inherited.connections:
-        return
-    # A copy of a busy connection would hide the parent's death from the sidecar, and a greenlet
-    # that survived the fork could read the parent's response. Closing it could block on a lock of
-    # a thread that no longer exists, so its descriptor is pointed at a disconnected socket.
-    disconnected, peer = socket.socketpair()
-    peer.close()
-    with disconnected:
-        for connection in inherited.connections:
-            if connection.sock is not None:
-                with suppress(OSError):
-                    os.dup2(disconnected.fileno(), connection.sock.fileno(), inheritable=False)
+            connection.dispose()
+    # A copy of a busy connection would hide the parent's death from the sidecar. Only its socket
+    # is touched: closing its response could block on a lock of a thread that no longer exists.
+    for connection in inherited.connections:
+        if connection.guard:
+            with suppress(OSError):
+                connection.guard.disconnect()
+
+
+def _record_fork() -> None:
+    current_process().has_forked = True
 
 
 @atexit.register
@@ -80,8 +89,12 @@ def _close_idle_connections() -> None:
     for idle in list(current_process().idle_connections.values()):
         with suppress(IndexError):
             while True:
-                idle.pop().close()
+                idle.pop().dispose()
+    # Interpreter shutdown may finalize the sockets of busy connections.
+    for connection in current_process().connections.copy():
+        if connection.guard:
+            connection.guard.verify()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_reset_after_fork)
+    os.register_at_fork(before=_record_fork, after_in_child=_reset_after_fork)

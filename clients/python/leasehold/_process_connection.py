@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import _socket
 import errno
+import logging
 import math
 import os
 import socket
 from contextlib import closing
 
 from . import _time
+from ._descriptors import refers_to
 from ._event import Event
+from ._process import has_children
 
 # Seconds until the next registration, after an older sidecar or a tunnel has caused a rejection.
 REJECTION_BACKOFF = 60.0
@@ -32,6 +35,8 @@ class ProcessConnection:
         """Whether the sidecar has reported that it does not know the id."""
         self.successor: dict[str, ProcessConnection] = {}
         self._file: tuple[int, os.stat_result] | None = None
+        self._covers_forks = False
+        self._warned = False
 
     def adopt(self, sock: socket.socket) -> None:
         """Keeps the connection of `sock` open for good, also after `sock` is closed."""
@@ -56,16 +61,27 @@ class ProcessConnection:
         if self._file is None:
             return None
         fd, identity = self._file
-        try:
-            return fd if os.path.samestat(os.fstat(fd), identity) else None
-        except OSError as error:
-            if error.errno != errno.EBADF:
-                raise
-            return None
+        return fd if refers_to(fd, identity) else None
 
     @property
     def is_registered(self) -> bool:
         return self._file is not None and not self.unknown
+
+    def covers_forks(self) -> bool:
+        """Whether every fork has inherited the connection. Call it after the registration.
+
+        An older fork, such as a pool's worker, could work under a hold after the connection ends.
+        """
+        if self._covers_forks or not has_children():
+            self._covers_forks = True
+        elif not self._warned:
+            self._warned = True
+            logging.getLogger("leasehold").warning(
+                "The sidecar cannot see the end of child processes that started before this "
+                "process connected to it. After a crash, holds will expire instead of being "
+                "released at once. Set hold= to choose the time and to silence this warning."
+            )
+        return self._covers_forks
 
     def needs_replacement(self) -> bool:
         if not self.settled or _time.now() < self.retry_at:

@@ -7,10 +7,13 @@ if sys.argv[1] == "gevent":
 
     monkey.patch_all()
 
+import atexit
 import ctypes
+import gc
 import multiprocessing
 import os
 import signal
+import socket
 import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
@@ -18,7 +21,7 @@ from concurrent.futures import ProcessPoolExecutor
 from support import TIMEOUT, WatchedLock, eventually, in_background
 
 import leasehold
-from leasehold import _time
+from leasehold import _held, _time
 
 client = leasehold.Client()
 lock = client.lock(sys.argv[3], wait=TIMEOUT)
@@ -102,6 +105,79 @@ def fork_while_waiting():
         in_child(child)
         assert watched.has_waiter()
     waiter.result(TIMEOUT).release()
+
+
+def reuse_descriptors(unread=b"unread"):
+    """Replaces all descriptors by a socket of the program. Returns a check that it is untouched."""
+    own, peer = socket.socketpair()
+    peer.sendall(unread)
+    numbers = [fd for fd in range(3, 32) if fd not in (own.fileno(), peer.fileno())]
+    # Free numbers come first, so that a thread that reconnects meanwhile gets none of them.
+    for fd in reversed(numbers):
+        os.dup2(own.fileno(), fd)
+
+    def assert_untouched():
+        gc.collect()
+        assert all(os.path.sameopenfile(fd, own.fileno()) for fd in numbers)
+        assert os.get_blocking(own.fileno())
+        assert isinstance(raised_by(lambda: peer.recv(1, socket.MSG_DONTWAIT)), BlockingIOError)
+        assert not unread or own.recv(100, socket.MSG_PEEK | socket.MSG_DONTWAIT) == unread
+
+    return assert_untouched
+
+
+def a_thread_awaits_a_response():
+    return any(each.f_code.co_name == "await_response" for each in sys._current_frames().values())
+
+
+def closing_descriptors_ends_a_hold():
+    _held.call_later = lambda *_: None  # `valid` must not depend on the renewal thread.
+    held = lock.acquire()
+    os.closerange(3, 1024)
+    assert not held.valid
+    assert "closed the descriptor" in str(raised_by(held.release))
+    lock.acquire().release()
+
+
+def closing_descriptors_between_holds():
+    lock.acquire().release()
+    os.closerange(3, 1024)
+    lock.acquire().release()
+    assert_untouched = reuse_descriptors()
+    lock.acquire().release()
+    assert_untouched()
+
+
+def closing_descriptors_during_a_poll():
+    with client.lock(lock.name, hold=600) as held:
+        eventually(a_thread_awaits_a_response)
+        assert_untouched = reuse_descriptors()
+        assert_renewed(held)
+    assert_untouched()
+
+
+def closing_descriptors_during_a_wait():
+    _held.call_later = lambda *_: None  # Only the waiter may await a response.
+    patient = client.lock(lock.name, hold=600, wait=None)
+    held = patient.acquire()
+    waiter = in_background(patient.acquire)
+    eventually(a_thread_awaits_a_response)
+    assert_untouched = reuse_descriptors(unread=b"")
+    held.release()
+    waiter.result(TIMEOUT).release()
+    assert_untouched()
+
+
+def closing_descriptors_before_a_fork():
+    lock.acquire().release()
+    in_child(reuse_descriptors())
+
+
+def closing_descriptors_before_the_exit():
+    lock.acquire().release()
+    assert_untouched = reuse_descriptors()
+    atexit._run_exitfuncs()
+    assert_untouched()
 
 
 def fence_of(sent_lock, wait):

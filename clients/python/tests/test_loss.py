@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import sys
 from contextlib import AsyncExitStack, ExitStack, suppress
+from unittest.mock import Mock
 
 import pytest
 from support import TIMEOUT, forever
 
 import leasehold
+from leasehold import _claim, _keepalive_threads, _process
 
 SCOPES = {
     "lock": lambda fake: fake.lock("x"),
@@ -108,6 +110,32 @@ def test_a_block_does_not_start_under_a_hold_that_has_ended(fake, enter, lost):
     fake.lose("x") if lost else held.release()
     with pytest.raises(leasehold.LockLost):
         enter(held, pytest.fail)
+
+
+@pytest.mark.parametrize("error", [OSError, MemoryError, SystemExit])
+def test_the_end_of_the_renewal_thread_ends_the_hold_with_its_cause(fake, monkeypatch, error):
+    poll = _claim.Claim.poll
+
+    def failing_poll(claim, *arguments):
+        if claim.transport is fake._sidecar:
+            raise error
+        return poll(claim, *arguments)
+
+    monkeypatch.setattr(_claim.Claim, "poll", failing_poll)
+    held = fake.lock("x").acquire()
+    assert held.lost.wait(TIMEOUT)
+    monkeypatch.undo()
+    assert not held.valid
+    with pytest.raises(leasehold.LockLost, match=f"renewal thread.*{error.__name__}"):
+        held.release()
+
+
+def test_renewals_start_even_if_their_scheduler_is_interrupted(monkeypatch):
+    monkeypatch.setattr(_keepalive_threads, "time", Mock(sleep=Mock(side_effect=SystemExit)))
+    process = _process.Process()
+    for started in (leasehold.Event(), leasehold.Event()):
+        _keepalive_threads.call_later(process, started.set)
+        assert started.wait(TIMEOUT)
 
 
 def test_a_loss_ends_nested_blocks_of_one_hold_with_lock_lost(fake):

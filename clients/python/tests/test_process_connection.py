@@ -92,6 +92,38 @@ def test_a_child_keeps_the_connection_open_and_a_fork_registers_its_own(peer, st
         assert_closed_without_reset(connection)
 
 
+@pytest.mark.parametrize(
+    "setup",
+    ["", GEVENT, "vars(os).pop('waitid', None)", "acquire()._owner.unknown = True"],
+    ids=["threads", "gevent", "without waitid", "restarted sidecar"],
+)
+def test_a_hold_names_no_process_while_a_fork_lacks_the_connection(peer, setup):
+    code = f"""{HOLDER}{setup}
+import logging; logging.basicConfig(stream=sys.stdout)
+os.fork() or (os.read(0, 1), os._exit(0))
+leasehold.Client().lock("x", hold=30).acquire(); print("silent")
+acquire(); acquire(); print("done", flush=True)"""
+    with python(code, peer.url) as holder:
+        assert holder.stdout.readline() == "silent\n"
+        assert "Set hold=" in holder.stdout.readline()
+        assert holder.stdout.readline() == "done\n"
+        assert peer.named[-2:] == [None, None]
+
+
+@pytest.mark.skipif(not hasattr(os, "waitid"), reason="needs os.waitid")
+def test_holds_name_the_process_again_when_only_later_forks_remain(peer):
+    code = f"""{HOLDER}
+early = os.fork() or os._exit(7)
+acquire()
+assert os.WEXITSTATUS(os.waitpid(early, 0)[1]) == 7
+acquire()
+os.fork() or (os.read(0, 1), os._exit(0))
+acquire()"""
+    with python(code, peer.url) as holder:
+        assert holder.wait(TIMEOUT) == 0
+        assert peer.named == [None, *peer.connections, *peer.connections]
+
+
 def test_all_threads_and_clients_share_one_connection(peer):
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(use, [peer] * 8))
