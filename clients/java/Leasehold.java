@@ -9,9 +9,12 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * A lock, held by {@code leasehold sidecar}. Copy this file. Needs Java 17 or later.
@@ -34,9 +37,43 @@ public final class Leasehold implements AutoCloseable {
         }
     }
 
-    // Without the proxies of the environment, which cannot reach this machine's localhost.
-    private static final HttpClient CLIENT = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).build();
+    /** An HTTP client and its selector thread, if that is known. Without the thread, requests hang. */
+    private record Http(HttpClient client, Thread selector) {
+        static Http start() {
+            // Without the proxies of the environment, which cannot reach this machine's localhost.
+            HttpClient client = HttpClient.newBuilder()
+                    .version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).build();
+            String name = client.toString().replaceFirst(".*\\((\\d+)\\)", "HttpClient-$1-SelectorManager");
+            return new Http(client, Thread.getAllStackTraces().keySet().stream()
+                    .filter(thread -> thread.getName().equals(name)).findAny().orElse(null));
+        }
+
+        boolean isDead() {
+            return selector != null && !selector.isAlive();
+        }
+
+        HttpResponse<String> send(HttpRequest request) throws IOException, InterruptedException {
+            long deadline = System.nanoTime() + request.timeout().orElseThrow().toNanos();
+            var response = SENDERS.submit(() -> client.send(request, HttpResponse.BodyHandlers.ofString()));
+            try {
+                while (true) {
+                    try {
+                        return response.get(500, TimeUnit.MILLISECONDS);
+                    } catch (TimeoutException e) {
+                        if (isDead()) throw new IOException("the selector thread of the HTTP client has ended");
+                        if (System.nanoTime() - deadline >= 0) throw new IOException("request timed out");
+                    }
+                }
+            } catch (ExecutionException e) {
+                throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
+            } finally {
+                response.cancel(true);
+            }
+        }
+    }
+
+    private static Http http = Http.start();
+    private static final ExecutorService SENDERS = Executors.newCachedThreadPool(Leasehold::daemon);
     // The JDK's shared timer and common pool run application code, which can block them.
     private static final ScheduledExecutorService TIMER =
             Executors.newSingleThreadScheduledExecutor(Leasehold::daemon);
@@ -73,7 +110,7 @@ public final class Leasehold implements AutoCloseable {
             throw e;
         }
         // Most locks need no thread.
-        TIMER.schedule(() -> { if (!closed) renewal.start(); }, 200, TimeUnit.MILLISECONDS);
+        TIMER.schedule(this::startRenewal, 200, TimeUnit.MILLISECONDS);
     }
 
     /** Send it with each write, so that the receiver can refuse those of earlier holders. */
@@ -114,7 +151,24 @@ public final class Leasehold implements AutoCloseable {
         if (lost.isDone()) throw new LeaseholdException(410, "LOST: the lock was lost: " + url);
     }
 
+    private void startRenewal() {
+        try {
+            if (!closed) renewal.start();
+        } catch (OutOfMemoryError e) {
+            // No other thread is left to report the loss.
+            lost.complete(null);
+        }
+    }
+
     private void renew() {
+        try {
+            renewUntilEnd();
+        } finally {
+            if (!closed) lost.complete(null);
+        }
+    }
+
+    private void renewUntilEnd() {
         while (valid()) {
             long left = Math.max(until - System.nanoTime(), 50_000_000);
             // Also while a renewal hangs. The callbacks of `lost` must not run on the timer.
@@ -129,6 +183,11 @@ public final class Leasehold implements AutoCloseable {
                 return;
             }
         }
+    }
+
+    private static synchronized Http liveHttp() {
+        if (http.isDead()) http = Http.start();
+        return http;
     }
 
     private static Thread daemon(Runnable task) {
@@ -157,7 +216,7 @@ public final class Leasehold implements AutoCloseable {
                 .method(method, HttpRequest.BodyPublishers.noBody()).timeout(timeout).build();
         long sent = System.nanoTime(), sentWall = System.currentTimeMillis();
         try {
-            var answer = CLIENT.send(request, HttpResponse.BodyHandlers.ofString());
+            var answer = liveHttp().send(request);
             if (answer.statusCode() != 200) {
                 throw new LeaseholdException(answer.statusCode(), answer.body().strip());
             }

@@ -34,6 +34,8 @@ public class Hold implements AutoCloseable {
     private Grant grant;
     private boolean closed;
     private RuntimeException renewalError;
+    /** What has ended the renewal thread. */
+    private volatile Throwable fatalError;
     private Future<?> timer;
     private Runnable disown;
 
@@ -149,7 +151,7 @@ public class Hold implements AutoCloseable {
             Duration delay = Durations.min(RENEWAL_START_DELAY, grant.remaining(sidecar.clock).dividedBy(3));
             timer = Threads.schedule(delay, () -> {
                 checkExpiry();
-                if (isValid()) Threads.WORKERS.execute(this::keepAlive);
+                if (isValid()) Threads.executeWithRetries(Threads.WORKERS, this::keepAlive);
             });
         }
         sidecar.transport.register(id, this);
@@ -176,6 +178,11 @@ public class Hold implements AutoCloseable {
     private Duration remaining() {
         synchronized (monitor) {
             if (closed || loss.value().isPresent()) return Duration.ZERO;
+            if (fatalError != null) {
+                String message = resource + " was lost: its renewal thread has ended with " + fatalError;
+                lose(new LockLostException("LOST", message, fatalError));
+                return Duration.ZERO;
+            }
             Duration remaining = grant.remaining(sidecar.clock);
             if (remaining.isZero()) {
                 String message = resource + " has expired, so others can get it; stop the work that it protects. "
@@ -202,8 +209,18 @@ public class Hold implements AutoCloseable {
         }
     }
 
-    /** Renews after each third of the validity, and long-polls for a loss or a release request in between. */
     private void keepAlive() {
+        try {
+            renewUntilEnd();
+        } catch (Throwable e) {
+            // The assignment ends the validity even if no memory is left to report the loss.
+            fatalError = e;
+            remaining();
+        }
+    }
+
+    /** Renews after each third of the validity, and long-polls for a loss or a release request in between. */
+    private void renewUntilEnd() {
         boolean retrying = false;
         while (isValid()) {
             try {

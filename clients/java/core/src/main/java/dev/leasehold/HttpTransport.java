@@ -5,24 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.StringJoiner;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 
 /** The HTTP API of docs/openapi.json. */
 final class HttpTransport implements Transport {
-    // A proxy cannot reach this Pod's localhost.
-    private static final HttpClient CLIENT = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .proxy(HttpClient.Builder.NO_PROXY)
-            .build();
-
     /** Shorter than the time for which the sidecar keeps the place of a disconnected waiter. */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
     private static final Pattern SECONDS = Pattern.compile("\\d{1,7}(\\.\\d{1,9})?");
@@ -34,6 +24,8 @@ final class HttpTransport implements Transport {
     HttpTransport(String baseUrl) {
         this.baseUrl = baseUrl;
         process = ProcessConnection.to(baseUrl);
+        // The first client is slow to start, which must not count against the validity of a hold.
+        SupervisedHttpClient.get();
     }
 
     @Override
@@ -73,23 +65,12 @@ final class HttpTransport implements Transport {
 
     private HttpResponse<String> exchange(HttpRequest.Builder request, Duration timeout)
             throws IOException, InterruptedException {
-        // sendAsync would complete on the common pool, which application code can occupy.
-        HttpResponse<String> response = CLIENT.send(request.timeout(timeout).build(), info -> bodyWithin(timeout));
+        HttpResponse<String> response = SupervisedHttpClient.get().send(request, timeout);
         response.headers().firstValue("Leasehold-Process-Unknown").ifPresent(process::forget);
         response.headers().firstValue("Leasehold-Ttl")
                 .filter(SECONDS.asMatchPredicate())
                 .ifPresent(seconds -> ttl = Duration.parse("PT" + seconds + "S"));
         return response;
-    }
-
-    /** The timeout of an HttpRequest ends with the headers, so the body needs its own. */
-    private static HttpResponse.BodySubscriber<String> bodyWithin(Duration timeout) {
-        HttpResponse.BodySubscriber<String> subscriber = HttpResponse.BodySubscribers.ofString(UTF_8);
-        CompletableFuture<String> body = subscriber.getBody().toCompletableFuture();
-        Future<?> timer =
-                Threads.schedule(timeout, () -> subscriber.onError(new HttpTimeoutException("response timed out")));
-        body.whenComplete((text, error) -> timer.cancel(false));
-        return subscriber;
     }
 
     private static String method(Operation operation) {

@@ -28,7 +28,7 @@ final class Signal<T> {
     synchronized void fire(T event) {
         if (value != null) return;
         value = event;
-        subscribers.forEach(future -> Threads.WORKERS.execute(() -> future.complete(event)));
+        subscribers.forEach(future -> Threads.executeWithRetries(Threads.WORKERS, () -> future.complete(event)));
         subscribers.clear();
     }
 }

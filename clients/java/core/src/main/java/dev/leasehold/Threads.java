@@ -16,6 +16,7 @@ final class Threads {
     /** Unbounded, so that a blocked request or callback delays no other one. */
     static final Executor WORKERS = Executors.newCachedThreadPool(daemons("leasehold-worker"));
 
+    private static final Duration START_RETRY_DELAY = Duration.ofMillis(50);
     private static final ScheduledThreadPoolExecutor TIMER =
             new ScheduledThreadPoolExecutor(1, daemons("leasehold-timer"));
 
@@ -30,6 +31,20 @@ final class Threads {
     /** Runs a task on the timer thread. The task must neither block nor call application code. */
     static Future<?> schedule(Duration delay, Runnable task) {
         return TIMER.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    /** Like {@link #schedule}, but repeats the task until it is cancelled. */
+    static Future<?> repeat(Duration interval, Runnable task) {
+        return TIMER.scheduleWithFixedDelay(task, interval.toNanos(), interval.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    /** For a task that must not be dropped while the JVM is at its limit of threads. */
+    static void executeWithRetries(Executor executor, Runnable task) {
+        try {
+            executor.execute(task);
+        } catch (OutOfMemoryError e) {
+            schedule(START_RETRY_DELAY, () -> executeWithRetries(executor, task));
+        }
     }
 
     private static ThreadFactory daemons(String name) {

@@ -79,6 +79,15 @@ class HoldTest {
     }
 
     @Test
+    void theEndOfTheRenewalThreadEndsTheHoldWithItsCause() throws Exception {
+        Error error = new StackOverflowError();
+        fixture.intercept.put(Operation.WATCH, request -> { throw error; });
+        Hold hold = lock.acquire();
+        assertEquals(error, hold.whenLost().get().getCause());
+        assertFalse(hold.isValid());
+    }
+
+    @Test
     void aRenewalLateInTheValidityWaitsForASlowSidecar() throws Exception {
         CompletableFuture<Duration> timeout = new CompletableFuture<>();
         fixture.intercept.put(Operation.WATCH, request -> Fixture.grant("3"));

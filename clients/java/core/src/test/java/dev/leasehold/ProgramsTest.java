@@ -12,7 +12,10 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.BeforeAll;
@@ -63,6 +66,27 @@ class ProgramsTest {
             assertEquals(
                     List.of("POST /locks/large?id=ID&wait=2147483647ms", "DELETE /locks/large/ID"),
                     server.requests.subList(0, 2));
+        }
+    }
+
+    @Test
+    void aDeadHttpClientIsReplacedAndADeadRenewalThreadEndsTheHold() throws Exception {
+        String newer = System.getenv().getOrDefault("JAVA_21_HOME", JAVA_HOME);
+        for (String javaHome : Stream.of(JAVA_HOME, newer).distinct().toList()) {
+            Set<String> seen = new HashSet<>();
+            AtomicInteger ignored = new AtomicInteger();
+            try (StubServer server = new StubServer(exchange -> {
+                String path = exchange.getRequestURI().getPath();
+                if (path.equals("/release-requests/ignored")) {
+                    StubServer.respond(exchange, 200, "{\"holders\":" + ignored.getAndSet(0) + "}");
+                } else if (path.matches("/locks/slow[^/]*") && seen.add(path)) {
+                    ignored.incrementAndGet();
+                } else {
+                    StubServer.grant(exchange, 600);
+                }
+            })) {
+                assertEquals(List.of("valid: true", "valid: false"), run(javaHome, server, "DeadThreads"));
+            }
         }
     }
 
