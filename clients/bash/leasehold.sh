@@ -134,20 +134,25 @@ _leasehold_supervise() {
   lh_group=$command
   if [[ -n $lh_early ]]; then _leasehold_forward "$lh_early"; fi
   while kill -0 "$command" 2>/dev/null; do
-    wait -n || true # until one of them ends, or a signal comes
     kill -0 "$renewal" 2>/dev/null || _leasehold_kill KILL "$command"
+    wait -n || true # until one of them ends, or a signal comes
   done
-  code=0 outcome=0
+  code=0 outcome=0 was_renewing=1
   wait "$command" || code=$?
   _leasehold_end_children "$command" "$renewal"
   lh_runs=0
   trap '' HUP INT TERM
   {
+    kill -0 "$renewal" || was_renewing=0
     kill -USR1 -- "-$renewal" || true
     wait "$renewal" || outcome=$?
   } 2>/dev/null
   if [[ $outcome == 79 ]]; then
     echo 'leasehold_run: the lock was lost, so the command was ended' >&2
+    exit 79
+  fi
+  if ((outcome && !was_renewing)); then
+    echo "leasehold_run: the renewal process exited with code $outcome, so the command was ended" >&2
     exit 79
   fi
   exit "$code"

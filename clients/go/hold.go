@@ -23,6 +23,7 @@ const (
 var (
 	errPanicked    = errors.New("the function panicked")
 	errNotRenewed  = errors.New("no renewal completed in time: this process or the sidecar was paused or overloaded")
+	errGoexit      = errors.New("its renewal goroutine has ended: the transport panicked or called runtime.Goexit")
 	errNotExtended = errors.New("it has reached atMost, or the sidecar could not renew it in the cluster: see the sidecar's log")
 )
 
@@ -190,6 +191,15 @@ func (h *Hold) remaining() time.Duration {
 // renewUntilEnd renews after a third of the remaining time. In between, a long
 // poll reports a loss or a request to release.
 func (h *Hold) renewUntilEnd() {
+	// Without this goroutine, nothing would notice a loss.
+	defer func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.validLocked() {
+			h.lossCause = errGoexit
+			h.endLocked(ErrLost)
+		}
+	}()
 	for h.Valid() {
 		delay := max(h.remaining()/3, minRenewDelay)
 		renewAt := time.Now().Add(delay)

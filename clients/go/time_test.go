@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -61,6 +62,26 @@ func TestHoldSurvivesAShortOutage(t *testing.T) {
 		fake.SetUnavailable(false)
 		time.Sleep(time.Minute)
 		check(t, hold.Release())
+	})
+}
+
+func TestTheEndOfTheRenewalGoroutineEndsTheHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		exiting := make(chan struct{})
+		client, err := leasehold.New(quiet, leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.Method == http.MethodGet {
+				close(exiting)
+				runtime.Goexit()
+			}
+			return grantFor(r, 12), nil
+		})))
+		check(t, err)
+		hold, err := client.Lock("a").Acquire(t.Context())
+		check(t, err)
+		<-exiting
+		synctest.Wait()
+		wantError(t, context.Cause(hold.Context()), leasehold.ErrLost)
+		wantError(t, hold.Release(), leasehold.ErrLost)
 	})
 }
 

@@ -67,6 +67,21 @@ describe.concurrent('leasehold_run in bash', () => {
     expect((await cluster.node.lock('orphan').status()).held).toBe(true);
   });
 
+  it('ends the command and reports a lost lock if the renewal process dies', async () => {
+    // Only the renewal process sleeps while the command runs. It kills itself once the command has started.
+    const script = `source '${CLIENT}'; exec 9<&0
+      sleep() { if [[ \${FUNCNAME[1]} == _leasehold_renew ]]; then read -r _ <&9; kill -KILL $BASHPID; fi; }
+      leasehold_run dead-renewal sh -c 'echo $$; exec sleep 600'`;
+    const program = Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: sidecar.url });
+    const pid = Number((await program.printed(/^(\d+)\n/))[1]);
+    program.write('\n');
+    expect(await program.finished).toMatchObject({
+      code: 79,
+      errors: expect.stringContaining('the renewal process exited with code 137') as string,
+    });
+    expect(isAlive(pid)).toBe(false);
+  });
+
   it('exits with distinct codes for an unreachable sidecar, a rejected request and wrong usage', async () => {
     const codes = [
       runInBash(broken.url, '--wait', '0s', 'invoices', 'true'),
