@@ -15,9 +15,11 @@ name stands for all namespaces.
 
 {{/*
 If this upgrade ends Pod locks in some namespace: JSON with the name of the installed `deployment`, and the scopes `before` and
-`after`. Otherwise empty, as always with `helm template` and Argo CD, where lookups find nothing.
+`after`. Otherwise `{}`, as always with `helm template` and Argo CD, where lookups find nothing. Never an empty text, for which
+`fromJson` returns a map with an error, which counts as true.
 */}}
 {{- define "leasehold.podLockReduction" -}}
+{{- $reduction := dict -}}
 {{- $args := concat (include "leasehold.operatorArgs" . | fromJsonArray) (.Values.operator.extraArgs | default list) -}}
 {{- $after := include "leasehold.podLockScope" (ternary $args list .Values.operator.enabled) | fromJsonArray -}}
 {{- if and .Release.IsUpgrade (not (has "" $after)) -}}
@@ -35,10 +37,11 @@ If this upgrade ends Pod locks in some namespace: JSON with the name of the inst
 {{- range dig "spec" "template" "spec" "containers" list $live -}}
 {{- $before := include "leasehold.podLockScope" (.args | default list) | fromJsonArray -}}
 {{- if gt (concat $before $after | uniq | len) (uniq $after | len) -}}
-{{- dict "deployment" $live.metadata.name "before" $before "after" $after | toJson -}}
+{{- $reduction = dict "deployment" $live.metadata.name "before" $before "after" $after -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- toJson $reduction -}}
 {{- end -}}
 
 {{/* For such a reduction: a JSON list of the Pods, as NAMESPACE/NAME, that the operator would abandon. */}}

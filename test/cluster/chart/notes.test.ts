@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { readPage } from '../../../harness/docs/tables.ts';
+import { chart } from '../../../harness/helm/helm.ts';
+import { useTools } from './fixture.ts';
+import { ChartCluster } from './installed.ts';
+
+useTools();
+
+/** The arguments of the README's `helm install`, with the local chart. */
+function readmeArguments(): string[] {
+  const page = readPage('README.md').replaceAll('\\\n', '');
+  const [, command = ''] = /^\$ helm install (.*)/m.exec(page) ?? [];
+  return command
+    .replace(/oci:\S+/, chart)
+    .replaceAll("'", '')
+    .split(/ +/);
+}
+
+test('the notes warn only about an upgrade that turns Pod locks off, and their rollback undoes it', async () => {
+  await using site = await ChartCluster.open();
+  await site.cluster.createNamespace('billing');
+  const on = readmeArguments();
+  const off = [...on, '--set', 'operator.podLocks=false'];
+
+  for (const verb of ['install', 'upgrade']) {
+    const notes = await site.helm(verb, ...on);
+    expect(notes).toContain('Pod locks are on');
+    expect(notes).not.toContain('WARNING');
+  }
+
+  const notes = await site.helm('upgrade', ...off);
+  expect(notes).toContain('WARNING: This upgrade turns Pod locks off');
+  expect(await site.helm('upgrade', ...off, '--dry-run=server')).not.toContain('WARNING');
+
+  const [, rollback = ''] = /helm (rollback .*)/.exec(notes) ?? [];
+  await site.helm(...rollback.split(' '));
+  expect(await site.kubectl('get', 'deployments', '-A', '-o', 'yaml')).toContain('--pod-locks');
+});
