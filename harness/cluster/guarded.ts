@@ -66,7 +66,7 @@ export class Guarded implements AsyncDisposable {
     const cluster = await sharedCluster();
     const { resources } = await cluster.expect<{ resources: { name: string }[] }>('GET', GROUP);
     const canMark = resources.some(({ name }) => name === 'mutatingadmissionpolicies');
-    const directories = canMark ? ['guard', 'guard-1.36'] : ['guard'];
+    const directories = ['guard-cache', 'guard', ...(canMark ? ['guard-1.36'] : [])];
     return Guarded.install(cluster, directories, labelled);
   }
 

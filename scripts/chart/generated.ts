@@ -9,6 +9,7 @@ import { SIDECAR_PATCH, sidecarPatches } from './sidecar-patches.ts';
 const CHART = 'charts/leasehold';
 const GUARD = 'deploy/guard';
 const MARKED_GUARD = 'deploy/guard-1.36';
+const CACHE_POLICY = 'guard-cache/policy.yaml';
 const NAMESPACE = 'leasehold';
 const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
 /** Labels that would be wrong in manifests that Helm does not manage. */
@@ -26,6 +27,7 @@ export const GENERATED_DIRECTORIES = [
   MARKED_GUARD,
   `${CHART}/files/guard`,
   `${CHART}/files/guard-1.36`,
+  `${CHART}/files/guard-cache`,
 ];
 
 /**
@@ -44,6 +46,7 @@ export async function generatedFiles(
   for (const name of await readdir(join(root, GUARD))) {
     files.set(`${CHART}/files/guard/${name}`, await read(`${GUARD}/${name}`));
   }
+  files.set(`${CHART}/files/${CACHE_POLICY}`, await read(`deploy/${CACHE_POLICY}`));
   const marked = await format(markedGuard(await read(`${GUARD}/locks.yaml`)), {
     parser: 'yaml',
     singleQuote: true,

@@ -30,7 +30,7 @@ const MARK_LABEL = 'leasehold.dev/settles';
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
 function installRemedy(): string {
-  return `install the chart with guard.enabled=true (docs/operations/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
+  return `install the chart with guard.enabled=true (docs/operations/guard.md), or: ${cmd`kubectl apply -f deploy/guard-cache -f deploy/guard`}`;
 }
 
 export interface GuardState {

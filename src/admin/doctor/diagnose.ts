@@ -20,6 +20,7 @@ import { checkTokens } from './check-tokens.ts';
 import { checkWorkloads } from './check-workloads.ts';
 import type { Finding, Level } from './finding.ts';
 import { checkGuard } from './check-guard.ts';
+import { checkGuardCache } from './check-guard-cache.ts';
 import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
 import { checkOperator } from './check-operator.ts';
 import { checkPermissions } from './check-permissions.ts';
@@ -128,7 +129,9 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     if (flags.write) yield await checkWrites(cluster, ttl);
     yield checkTtl(ttl, latency);
     yield await checkTokens(cluster);
-    yield await checkGuard(cluster);
+    const guard = await checkGuard(cluster);
+    yield guard;
+    yield* await checkGuardCache(cluster, guard);
     yield operator;
   } finally {
     cluster.transport.close();

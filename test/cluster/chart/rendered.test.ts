@@ -234,6 +234,17 @@ describe('the guard policies in the chart', () => {
     expect(rendered.length).toBeGreaterThan(8);
   });
 
+  test('have a kept policy for each kind of parameter, which is no hook with helm template', async () => {
+    const all = await render(...EVERYTHING, '--no-hooks', '--api-versions', mutating);
+    const kept = all.filter(({ metadata }) => metadata.name === 'leasehold-lease-cache');
+    const annotations = { 'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false' };
+    expect(kept).toMatchObject([{ metadata: { annotations } }, { metadata: { annotations } }]);
+    const paramKinds = (manifests: readonly Manifest[]): Set<string> =>
+      new Set(JSON.stringify(manifests).match(/"paramKind":\{.*?\}/g));
+    expect(paramKinds(kept).size).toBe(1);
+    expect(paramKinds(all)).toEqual(paramKinds(kept));
+  });
+
   test('are disabled by default', async () => {
     expect((await render()).map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
   });
