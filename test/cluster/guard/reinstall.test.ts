@@ -51,7 +51,6 @@ beforeAll(async () => {
   guarded = await Guarded.install(site.cluster, []);
   [owner, other] = [await guarded.pod('owner'), await guarded.pod('other')];
   canary = await newHolder();
-  await expect.poll(canary.remove).toContain(ALIVE);
 });
 
 describe('the guard protects a living holder, and lets others remove a dead one,', () => {
@@ -132,6 +131,7 @@ test('doctor detects a frozen cache, and its remedies work', async () => {
 type Step = () => Promise<unknown>;
 
 async function turnOffAndOn(off: Step, on: Step): Promise<void> {
+  await expect.poll(canary.remove).toContain(ALIVE);
   await off();
   await expect.poll(canary.remove).toBe(ACCEPTED);
   await on();
