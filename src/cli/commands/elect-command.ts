@@ -209,13 +209,15 @@ function numberOf(text: string): number {
 }
 
 /**
- * Connects, and checks that the API server is reachable. A failed permission check is ignored: it tests the verbs for
- * locks, and elections need fewer verbs.
+ * Connects to the API server. A failed permission check is ignored: it tests the verbs for locks, and elections need
+ * fewer verbs.
  */
 async function openForElection(flags: ElectFlags): Promise<Leasehold> {
   const purpose = { isForOthers: flags.http !== undefined };
   try {
-    return await open(flags, {}, purpose);
+    if (flags.http === undefined) return await open(flags, {}, purpose);
+    const { connectSidecar } = await import('../../sidecar/startup.ts');
+    return await connectSidecar((options) => open(flags, options, purpose));
   } catch (error) {
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
     return open(flags, { checkPermissions: false }, purpose);

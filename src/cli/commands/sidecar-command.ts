@@ -38,6 +38,9 @@ the lock in time loses it. Elections and scheduled jobs work the same way, at
 LEASEHOLD_SIDECAR_TTL sets the default of both TTLs. With a minute or more,
 locks and terms outlast an outage of the API server of 70 % of the TTL.
 
+In a Pod, it starts even if the API server is unreachable. Requests then wait,
+or fail with the cause.
+
 Pods with hostNetwork share localhost: see 'leasehold probe --help'.
 
 Runs until SIGINT or SIGTERM. It then acquires no new locks, and exits once all
@@ -105,10 +108,11 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     );
   }
   const signals = new SignalHandling();
-  const [{ Sidecar }, { HttpServer }, { PodGate }] = await Promise.all([
+  const [{ Sidecar }, { HttpServer }, { PodGate }, { connectSidecar }] = await Promise.all([
     import('../../sidecar/sidecar.ts'),
     import('../../sidecar/http-server.ts'),
     import('../../sidecar/pod-gate.ts'),
+    import('../../sidecar/startup.ts'),
   ]);
   // Import the metrics only on request, because prom-client costs memory in every Pod.
   const metrics =
@@ -120,10 +124,12 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     metrics?.observe(event);
     if (!flags.verbose) warn(event);
   };
-  const opening = open(
-    flags,
-    { ttl: flags.ttl, onEvent },
-    { isForOthers: true, onRenewal: metrics?.onRenewal },
+  const opening = connectSidecar((options) =>
+    open(
+      flags,
+      { ...options, ttl: flags.ttl, onEvent },
+      { isForOthers: true, onRenewal: metrics?.onRenewal },
+    ),
   );
   const leasehold = await rejectOnAbort(opening, signals.waiting);
   try {

@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { connect as connectTo, type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
@@ -147,6 +148,49 @@ test('a lock acquired with atLeast stays unavailable after its holder has releas
   const { json } = await send(take);
   expect(await send(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
   expect(await send(take)).toMatchObject({ status: 423 });
+});
+
+describe('in a Pod that cannot reach the API server yet', () => {
+  async function startCutOff(...words: string[]) {
+    const { cluster, namespace, file } = fixture();
+    const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
+    onTestFinished(() => proxy.close());
+    proxy.cut();
+    const url = new URL(cluster.url);
+    url.port = String(proxy.port);
+    const kubeconfig = await file(cluster.kubeconfig().replace(cluster.url, url.origin));
+    const env = {
+      KUBERNETES_SERVICE_HOST: url.hostname,
+      KUBERNETES_SERVICE_PORT: url.port,
+      LEASEHOLD_POD_UID: 'own',
+    };
+    const program = Program.start([...words, '-n', namespace, '--kubeconfig', kubeconfig], env);
+    await program.printedToStderr(/starting without a permission check/);
+    const [, port = ''] = await program.printedToStderr(/serv(?:es|ing) .*[: ](\d+)\n/);
+    expect(await Program.start(['probe', '--port', port], env).finished).toMatchObject({ code: 0 });
+    return { proxy, to: { program, port } };
+  }
+
+  test('the sidecar passes its probe, and requests wait or fail with the cause', async () => {
+    const { proxy, to } = await startCutOff('sidecar', '--port', '0', '--ttl', '60s');
+    const waiting = send('POST /locks/early?id=early&wait=4m', { to });
+    expect(await send('POST /locks/brief?wait=1s', { to })).toMatchObject({
+      status: 503,
+      json: { code: 'API_UNREACHABLE' },
+    });
+    proxy.heal();
+    expect(await waiting).toMatchObject({ status: 200 });
+    await send('DELETE /locks/early/early', { to });
+    expect(await to.program.end()).toMatchObject({ code: 0 });
+  });
+
+  test('`elect --http` passes its probe, and leads once the API server responds', async () => {
+    const { proxy, to } = await startCutOff('elect', 'first', '--http', '127.0.0.1:0');
+    expect(await send('GET /leader', { to })).toMatchObject({ status: 503 });
+    proxy.heal();
+    await eventually('a term', async () => (await fixture().lease('first'))?.spec?.holderIdentity);
+    expect(await to.program.end()).toMatchObject({ code: 0 });
+  });
 });
 
 describe('Pods that share localhost', () => {
