@@ -65,6 +65,7 @@ test('the metrics port counts holders and responses, and serves no locks', async
     ]),
   );
   expect((await send('POST /locks/remote?id=remote', metrics)).status).toBe(404);
+  await send('DELETE /locks/counted/counted', { to: { program, port } });
   expect(await program.end()).toMatchObject({ code: 0 });
 });
 
@@ -316,7 +317,7 @@ describe('LEASEHOLD_SIDECAR_TTL', () => {
     const { status, headers } = await send('POST /elections/long?id=a', { to });
     expect([status, headers['leasehold-ttl']]).toEqual([200, '300']);
     expect((await fixture().mustLease('long')).spec?.leaseDurationSeconds).toBe(300);
-    await send('DELETE /elections/long?id=a', { to });
+    await send('DELETE /elections/long/a', { to });
     await program.end();
   });
 
