@@ -127,6 +127,14 @@ sidecar:
     # Adds the sidecar to Pods with the label `leasehold.dev/sidecar: 'true'`, in `operator.namespaces`:
     # `docs/guides/sidecar.md`. Needs Kubernetes 1.36.
     enabled: false
+  # Resources of the sidecar. A Pod can override those of an injected one with annotations: `docs/reference/labels.md`.
+  # To remove a default, set its field, or all of `requests` or `limits`, to null.
+  resources:
+    requests:
+      cpu: 10m
+      memory: 112Mi
+    limits:
+      memory: 256Mi
 
 rbac:
   # Creates the RBAC objects. If false, you must create all roles yourself, including the operator's.

@@ -6,7 +6,51 @@ see docs/guides/sidecar.md.
 {{- $container := .Files.Get "files/sidecar.yaml" | fromYaml -}}
 {{- $_ := set $container "image" (include "leasehold.image" .) -}}
 {{- with .Values.image.pullPolicy }}{{ $_ := set $container "imagePullPolicy" . }}{{ end -}}
+{{- /* The value is missing after `helm upgrade --reuse-values` from a version without it. */ -}}
+{{- if kindIs "map" (.Values.sidecar).resources -}}
+{{- $_ := set $container "resources" (include "leasehold.sidecarResources" .Values.sidecar.resources | fromJson) -}}
+{{- end -}}
+{{- /* OpenShift's SCC anyuid rejects every seccomp profile, and restricted-v2 sets RuntimeDefault itself. */ -}}
+{{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}{{ $_ := unset $container.securityContext "seccompProfile" }}{{ end -}}
 {{- toYaml (list $container) -}}
+{{- end -}}
+
+{{/* These resources as JSON. Both maps exist, so that a patch can add to them. Nulls are removed: Kubernetes reads them as 0. */}}
+{{- define "leasehold.sidecarResources" -}}
+{{- $resources := dict "requests" (dict) "limits" (dict) -}}
+{{- range $kind, $quantities := . -}}
+{{- if not (hasKey $resources $kind) }}{{ fail (printf "sidecar.resources takes requests and limits, not %s" $kind) }}{{ end -}}
+{{- range $name, $quantity := $quantities -}}
+{{- if not (kindIs "invalid" $quantity) -}}
+{{- /* Kubernetes would accept the policy, and then reject every Pod with the label. */ -}}
+{{- if not (regexMatch `^(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?\d+)?$` (toString $quantity)) -}}
+{{- fail (printf "sidecar.resources.%s.%s must be a quantity such as 200m or 256Mi, not %v" $kind $name $quantity) -}}
+{{- end -}}
+{{- $_ := set (get $resources $kind) $name $quantity -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $resources -}}
+{{- end -}}
+
+{{/* The variables for the annotations that override the sidecar's resources. They need `variables.annotations`. */}}
+{{- define "leasehold.sidecarOverrides" -}}
+- name: overrides
+  expression: >-
+    [{'key': 'leasehold.dev/sidecar-cpu-request', 'path': 'requests/cpu'},
+    {'key': 'leasehold.dev/sidecar-cpu-limit', 'path': 'limits/cpu'},
+    {'key': 'leasehold.dev/sidecar-memory-request', 'path': 'requests/memory'},
+    {'key': 'leasehold.dev/sidecar-memory-limit', 'path': 'limits/memory'}]
+    .filter(one, variables.annotations[?one.key].orValue('') != '')
+- name: invalidOverrides
+  expression: >-
+    variables.overrides.map(one, string(one.key)).filter(key,
+    !string(variables.annotations[key]).matches('^[.]?[0-9]') || !isQuantity(string(variables.annotations[key])))
+{{- end -}}
+
+{{/* CEL for the message about `variables.invalidOverrides`. */}}
+{{- define "leasehold.sidecarOverridesMessage" -}}
+'set the annotation ' + string(variables.invalidOverrides[0]) + ' to a quantity, such as 200m of CPU or 256Mi of memory'
 {{- end -}}
 
 {{/* The entries of `env` with which a program finds the sidecar of its own Pod, also with hostNetwork. It takes the port. */}}

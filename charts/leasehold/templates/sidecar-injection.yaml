@@ -20,6 +20,7 @@ spec:
     - name: annotations
       expression: object.metadata.?annotations.orValue({})
     {{- include "leasehold.sidecarPorts" . | nindent 4 }}
+    {{- include "leasehold.sidecarOverrides" . | nindent 4 }}
     - name: sidecar
       expression: >-
         {{ include "leasehold.sidecar" . | fromYamlArray | first | include "leasehold.cel" }}
@@ -47,6 +48,7 @@ spec:
           ).flatten()
     {{- end }}
     # The sidecar must not run as root, and would inherit that user from the Pod.
+    # Invalid overrides are left to the next policy, whose message names the annotation.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
@@ -56,7 +58,9 @@ spec:
           JSONPatch{op: 'add', path: '/spec/initContainers/0/ports', value: variables.ports},
           JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey('leasehold.dev/sidecar-injected-by'), value: '{{ $release }}'}] +
           (object.spec.?securityContext.?runAsUser.orValue(1) != 0 ? [] :
-          [JSONPatch{op: 'add', path: '/spec/initContainers/0/securityContext/runAsUser', value: 65532}])
+          [JSONPatch{op: 'add', path: '/spec/initContainers/0/securityContext/runAsUser', value: 65532}]) +
+          variables.overrides.filter(one, size(variables.invalidOverrides) == 0).map(one,
+          JSONPatch{op: 'add', path: '/spec/initContainers/0/resources/' + string(one.path), value: variables.annotations[one.key]})
 ---
 # Rejects a Pod whose injected sidecar could never start. A Pod's spec is immutable, so no later fix would help that Pod.
 {{ include "leasehold.podPolicy" (list . "Validating" "-sidecar-request") }}
@@ -77,10 +81,14 @@ spec:
     - name: spec
       expression: dyn(object.spec)
     {{- include "leasehold.sidecarPorts" . | nindent 4 }}
+    {{- include "leasehold.sidecarOverrides" . | nindent 4 }}
   validations:
     - expression: variables.hasValidPorts
       message: >-
         {{ include "leasehold.sidecarPortsMessage" . }}
+    - expression: size(variables.invalidOverrides) == 0
+      messageExpression: >-
+        {{ include "leasehold.sidecarOverridesMessage" . }}
     # The mount also shows whether the ServiceAccount turns the token off.
     - expression: >-
         variables.spec.?initContainers.orValue([]).all(one, one.name != 'leasehold' ||
@@ -103,6 +111,7 @@ spec:
     - name: spec
       expression: variables.template.spec
     {{- include "leasehold.sidecarPorts" . | nindent 4 }}
+    {{- include "leasehold.sidecarOverrides" . | nindent 4 }}
     - name: label
       expression: string(variables.labels[?'leasehold.dev/sidecar'].orValue(''))
     - name: hasSidecar
@@ -127,6 +136,9 @@ spec:
     - expression: '!variables.willInject || variables.hasValidPorts'
       message: >-
         {{ include "leasehold.sidecarPortsMessage" . }}
+    - expression: '!variables.willInject || size(variables.invalidOverrides) == 0'
+      messageExpression: >-
+        {{ include "leasehold.sidecarOverridesMessage" . }}
     - expression: '!variables.willInject || variables.spec.?automountServiceAccountToken.orValue(true)'
       message: >-
         {{ include "leasehold.sidecarTokenMessage" . }}

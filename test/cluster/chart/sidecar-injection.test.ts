@@ -17,6 +17,7 @@ import {
 
 interface Container {
   readonly name: string;
+  readonly resources?: object;
   readonly env?: readonly { readonly name: string; readonly value?: string }[];
 }
 
@@ -42,6 +43,32 @@ test('before Kubernetes 1.36, the chart rejects injection and names the alternat
   );
 });
 
+async function renderedPolicy(...options: string[]): Promise<string> {
+  const objects = await render(...ENABLED, '--kube-version', '1.36.0', ...options);
+  return JSON.stringify(objects.filter(({ kind }) => kind === 'MutatingAdmissionPolicy'));
+}
+
+test('on OpenShift, the sidecar has no seccomp profile, which the SCC anyuid would reject', async () => {
+  expect(await renderedPolicy()).toContain('seccompProfile');
+  const policy = await renderedPolicy('--api-versions', 'security.openshift.io/v1');
+  expect(policy).not.toContain('seccompProfile');
+  expect(policy).toContain('runAsNonRoot');
+});
+
+test.each(['sidecar.resources', 'sidecar.resources.limits.cpu'])(
+  'with %s=null, the sidecar has the default resources',
+  async (value) => {
+    expect(await renderedPolicy('--set', `${value}=null`)).toBe(await renderedPolicy());
+  },
+);
+
+test.each([
+  ['sidecar.resources.limits.memory=1GB', 'limits.memory must be a quantity'],
+  ['sidecar.resources.limit.cpu=1', 'takes requests and limits'],
+])('the chart rejects %s', async (value, message) => {
+  await expect(renderedPolicy('--set', value)).rejects.toThrow(message);
+});
+
 onlyIf(canMutate).describe('sidecar injection', () => {
   let site: ChartCluster;
   let namespace: string;
@@ -54,7 +81,7 @@ onlyIf(canMutate).describe('sidecar injection', () => {
       chart,
       ...ENABLED,
       '--set',
-      'image.pullSecrets={registry}',
+      'image.pullSecrets={registry},sidecar.resources.limits.cpu=1',
     );
     namespace = await namespaceForPods(site.cluster);
     // The rejection needs both the mutating and the validating policy.
@@ -143,6 +170,45 @@ onlyIf(canMutate).describe('sidecar injection', () => {
     expect((await admitted(pod, restricted)).initContainers).toHaveLength(1);
   });
 
+  test("the sidecar has the chart's resources, except those that an annotation overrides", async () => {
+    const annotations = {
+      'leasehold.dev/sidecar-memory-limit': '1Gi',
+      'leasehold.dev/sidecar-cpu-limit': '',
+    };
+    const { initContainers } = await admitted(labelled({}, { annotations }));
+    expect(initContainers?.[0]?.resources).toEqual({
+      requests: { cpu: '10m', memory: '112Mi' },
+      limits: { cpu: '1', memory: '1Gi' },
+    });
+  });
+
+  test('a Pod stays Guaranteed if its annotations set equal requests and limits', async () => {
+    const limits = { cpu: '200m', memory: '300Mi' };
+    const annotations = {
+      'leasehold.dev/sidecar-cpu-request': limits.cpu,
+      'leasehold.dev/sidecar-cpu-limit': limits.cpu,
+      'leasehold.dev/sidecar-memory-request': limits.memory,
+      'leasehold.dev/sidecar-memory-limit': limits.memory,
+    };
+    const pod = labelled(
+      { containers: [{ ...CONTAINER, resources: { limits } }] },
+      { annotations },
+    );
+    expect(
+      await site.cluster.expect('POST', `${podsPath(namespace)}?dryRun=All`, pod),
+    ).toMatchObject({
+      spec: { initContainers: [{ resources: { limits } }] },
+      status: { qosClass: 'Guaranteed' },
+    });
+  });
+
+  test.each(['1GB', '-1', 'Mi'])('warns about a Job with the memory limit %s', async (value) => {
+    const annotations = { 'leasehold.dev/sidecar-memory-limit': value };
+    expect(await warningsFor(namespace, { labels, annotations })).toContainEqual(
+      expect.stringContaining('sidecar-memory-limit to a quantity'),
+    );
+  });
+
   test('does not run the sidecar as root in a Pod of root', async () => {
     expect(await admitted(labelled({ securityContext: { runAsUser: 0 } }))).toMatchObject({
       initContainers: [{ securityContext: { runAsUser: 65532 } }],
@@ -175,6 +241,11 @@ onlyIf(canMutate).describe('sidecar injection', () => {
       'numbers from 1 to 65535',
       labelled({}, { annotations: { 'leasehold.dev/sidecar-port': 'http' } }),
       labelled({}, { annotations: { 'leasehold.dev/sidecar-port': '7200' } }),
+    ],
+    [
+      'sidecar-memory-limit to a quantity',
+      labelled({}, { annotations: { 'leasehold.dev/sidecar-memory-limit': '256MB' } }),
+      labelled({}, { annotations: { 'leasehold.dev/sidecar-memory-limit': '256Mi' } }),
     ],
   ])('rejects a Pod whose sidecar cannot start until it has "%s"', async (remedy, wrong, fixed) => {
     expect(await rejection(site.cluster, 'POST', podsPath(namespace), wrong)).toContain(remedy);
