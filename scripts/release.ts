@@ -9,8 +9,10 @@ import { buildProjectImage } from '../harness/image/project.ts';
 import { runCommand, runWithOutput } from '../harness/node/command.ts';
 import { findProgram } from '../harness/node/packages.ts';
 import { VERSION } from '../src/client/version.ts';
+import { archivePath, savePushedImage } from './release/archives.ts';
 import { type Helm, packageChart } from './release/chart.ts';
 import { buildJars, buildWheel, requireClientTools } from './release/clients.ts';
+import { registryProblem } from './release/registry.ts';
 
 const usage = `Usage: npm run release -- [--registry <host[/path]>] [--no-clients]
 
@@ -21,13 +23,12 @@ Needs Helm, and Docker with buildx, buildah or podman.
   --registry <host[/path]>  push the image to <host[/path]>/leasehold, and a
                             chart that uses it to <host[/path]>/charts/leasehold.
                             Log in first, with Helm too: helm registry login
+                            The image archives then need skopeo.
   --no-clients              leave out the wheel and the jars, which need Python,
                             a JDK and Maven
 `;
 
 const directory = join(root, 'release');
-/** A host and an optional path. Without a dot or port, Docker would push to Docker Hub, and Helm to that host. */
-const REGISTRY = /^(localhost|[a-z\d-]+(?=[.:]))(\.[a-z\d-]+)*(:\d+)?(\/[a-z\d][a-z\d._-]*)*$/;
 
 async function main(): Promise<void> {
   const { values } = parseArgs({
@@ -44,9 +45,12 @@ async function main(): Promise<void> {
   }
   const { registry, clients } = values;
   // Report all that can be known before the slow builds start.
-  if (registry !== undefined && !REGISTRY.test(registry)) {
-    throw new ClusterUnavailableError(
-      `--registry must be a host with an optional path, such as registry.example.com/team, and is "${registry}"`,
+  const problem = registry === undefined ? undefined : registryProblem(registry);
+  if (problem !== undefined) throw new ClusterUnavailableError(problem);
+  const hasSkopeo = (await findProgram('skopeo')) !== undefined;
+  if (registry !== undefined && !hasSkopeo) {
+    process.stderr.write(
+      'warning: skopeo is not in the PATH, so release/ gets no image archives\n',
     );
   }
   if (clients) await requireClientTools();
@@ -62,9 +66,8 @@ async function main(): Promise<void> {
     await buildWheel(directory);
     await buildJars(directory);
   }
-  const repository = registry === undefined ? 'leasehold' : `${registry}/leasehold`;
-  const images = await buildImages(builder, `${repository}:${VERSION}`);
   if (registry === undefined) {
+    await buildArchives(builder);
     await packageChart(helm, directory, undefined);
     process.stdout.write(`${await writeChecksums()}
 Nothing was pushed. For a chart that points to its image, run:
@@ -74,8 +77,11 @@ Nothing was pushed. For a chart that points to its image, run:
     return;
   }
 
+  const repository = `${registry}/leasehold`;
+  const images = await buildImages(builder, `${repository}:${VERSION}`);
   // Push last, so that a failed build publishes nothing.
   const digest = await builder.pushIndex(`${repository}:${VERSION}`, images);
+  if (hasSkopeo) await savePushedImage({ repository, digest }, directory);
   const chart = await packageChart(helm, directory, { repository, digest });
   await helm(['push', chart, `oci://${registry}/charts`]);
   await writeFile(join(directory, 'image.txt'), `${repository}@${digest}\n`);
@@ -98,14 +104,20 @@ async function requireHelm(): Promise<Helm> {
   return (args) => runCommand(program, ...args);
 }
 
-/** Builds and saves an image for each architecture, and returns their names. */
+/** Builds and saves the images for a chart that pins no digest, under the name that this chart uses. */
+async function buildArchives(builder: Builder): Promise<void> {
+  const name = `leasehold:${VERSION}`;
+  for (const architecture of ARCHITECTURES) {
+    await buildProjectImage(builder, name, architecture);
+    await builder.save(name, archivePath(directory, architecture));
+  }
+}
+
+/** Builds an image for each architecture, and returns their names. */
 async function buildImages(builder: Builder, name: string): Promise<string[]> {
   const images: string[] = [];
   for (const architecture of ARCHITECTURES) {
-    // Each archive has the name that the chart uses, so that nodes without a registry can import it.
-    await buildProjectImage(builder, name, architecture);
-    await builder.save(name, join(directory, `leasehold-${VERSION}-image-${architecture}.tar`));
-    await builder.tag(name, `${name}-${architecture}`);
+    await buildProjectImage(builder, `${name}-${architecture}`, architecture);
     images.push(`${name}-${architecture}`);
   }
   return images;

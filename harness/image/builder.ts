@@ -29,8 +29,6 @@ export interface Builder {
   build(build: ImageBuild): Promise<void>;
   /** Writes the image as `docker save` does. */
   save(tag: string, archive: string): Promise<void>;
-  /** Gives an image one more name. */
-  tag(existing: string, added: string): Promise<void>;
   /**
    * Pushes images of different architectures as one multi-platform image, and returns its digest.
    *
@@ -97,7 +95,6 @@ function builder(
       if (save === undefined) await run(name, ['push', tag, `docker-archive:${archive}:${tag}`]);
       else await run(save[0] ?? name, [...save.slice(1), archive, tag]);
     },
-    tag: (existing, added) => run(name, ['tag', existing, added]),
     pushIndex: (index, images) =>
       name === 'docker' ? pushWithDocker(index, images) : pushManifestList(name, index, images),
   };

@@ -14,14 +14,15 @@ export interface Registry extends AsyncDisposable {
 
 /** Starts a registry of images and charts, with TLS, on the address of a cluster's control plane. */
 export async function startRegistry(
-  { network, directory: parent }: NodeCluster,
+  { network, directory: parent }: Pick<NodeCluster, 'network' | 'directory'>,
   authority: KeyPair,
+  port = 5000,
 ): Promise<Registry> {
   const program = await findProgram('docker-registry');
   if (program === undefined) throw missingPackages(['docker-registry']);
   const directory = join(parent, 'registry');
   await mkdir(directory);
-  const address = `${network.address}:5000`;
+  const address = `${network.address}:${String(port)}`;
   const { certificate, key } = await createServingCertificate(authority, [network.address]);
   const tls = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
   await writeFile(tls.certificate, certificate);

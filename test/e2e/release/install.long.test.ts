@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { root } from '../../../harness/helm/helm.ts';
-import { findDaemonlessBuilder } from '../../../harness/image/builder.ts';
+import { ARCHITECTURES, findDaemonlessBuilder } from '../../../harness/image/builder.ts';
 import { baseImages } from '../../../harness/image/project.ts';
 import { runCommand, runWithOutput } from '../../../harness/node/command.ts';
 import { startNodes } from '../../../harness/node/node.ts';
@@ -26,6 +26,7 @@ import { createLockingPod, finish, shell, untilTurn } from '../locking-pods.ts';
 
 const PREVIOUS = { directory: directoryOf('8df0b695f229'), version: '0.3.0' };
 const QEMU = installed('qemu-aarch64-static', 'qemu-user-static');
+const SKOPEO = installed('skopeo');
 const SYFT = { ...installed('syft'), description: 'syft (conda-forge has it)' };
 /** The default TTL. */
 const TTL_MS = 15_000;
@@ -235,6 +236,14 @@ test('the plain manifests run the pushed image', async () => {
   await world.kubectl('delete', ...file);
 });
 
+needs(SKOPEO).test('each image archive has the digest that the chart pins', async () => {
+  const pinned = (await sh('cat release/image.txt')).trim();
+  for (const architecture of ARCHITECTURES) {
+    const archive = `release/leasehold-${VERSION}-image-${architecture}.tar`;
+    expect(await sh(`tar --extract --to-stdout --file ${archive} index.json`)).toContain(pinned);
+  }
+});
+
 needs(QEMU).test('the registry has an arm64 image whose programs start', async () => {
   const image = `${registry}/leasehold:${VERSION}`;
   const container = (await sh(`buildah from --pull-always --arch arm64 ${image}`)).trim();
@@ -251,14 +260,17 @@ needs(QEMU).test('the registry has an arm64 image whose programs start', async (
   expect(labels).toContain(`org.opencontainers.image.revision:${currentCommit()}`);
 });
 
-needs(SYFT).test('Syft finds Node, tini and the bundled packages in the image', async () => {
-  const archive = `release/leasehold-${VERSION}-image-amd64.tar`;
-  const command = commandOn('SECURITY.md', 'syft').replace(/\S+$/, archive);
-  const found = await sh(`SYFT_CHECK_FOR_APP_UPDATE=false ${command}`);
-  const { components } = JSON.parse(
-    await readFile(join(home, `release/leasehold-${VERSION}.cdx.json`), 'utf8'),
-  ) as { components: { name: string }[] };
-  const names = found.split('\n').map((line) => line.split(' ')[0]);
-  const expected = ['node', 'tini', 'pino', ...components.map(({ name }) => name)];
-  expect(names).toEqual(expect.arrayContaining(expected));
-});
+needs(SYFT, SKOPEO).test(
+  'Syft finds Node, tini and the bundled packages in the image',
+  async () => {
+    const archive = `release/leasehold-${VERSION}-image-amd64.tar`;
+    const command = commandOn('SECURITY.md', 'syft').replace(/\S+$/, archive);
+    const found = await sh(`SYFT_CHECK_FOR_APP_UPDATE=false ${command}`);
+    const { components } = JSON.parse(
+      await readFile(join(home, `release/leasehold-${VERSION}.cdx.json`), 'utf8'),
+    ) as { components: { name: string }[] };
+    const names = found.split('\n').map((line) => line.split(' ')[0]);
+    const expected = ['node', 'tini', 'pino', ...components.map(({ name }) => name)];
+    expect(names).toEqual(expect.arrayContaining(expected));
+  },
+);

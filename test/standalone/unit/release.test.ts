@@ -3,6 +3,7 @@ import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
+import { registryProblem } from '../../../scripts/release/registry.ts';
 import { VERSION } from '../../../src/client/version.ts';
 import { useDirectory } from '../../support/directory.ts';
 
@@ -42,9 +43,25 @@ it('the version check fails after a change of package.json alone, and its remedy
 });
 
 it.each([
+  ['registry-1.docker.io:443/team/locks', 'Docker Hub', 'ghcr.io/team/locks'],
+  ['ghcr.io', 'ghcr.io/OWNER', 'ghcr.io/team'],
+  ['ghcr.io/Team', 'lower case', 'ghcr.io/team'],
+  ['us-docker.pkg.dev/shop', 'PROJECT/REPOSITORY', 'us-docker.pkg.dev/shop/images'],
+  ['example.com/team-', 'optional path', 'example.com/team--a__b.c'],
+  ['example.com/', 'optional path', 'example.com'],
+  ['localhost:70000', 'must be a host', 'localhost:7000'],
+  [`example.com/${'a'.repeat(227)}`, 'too long', `example.com/${'a'.repeat(226)}`],
+])('a release to %s is rejected with "%s"', (wrong, message, fixed) => {
+  expect(registryProblem(wrong)).toContain(message);
+  expect(registryProblem(fixed)).toBeUndefined();
+});
+
+it.each([
   [['--registry', 'https://registry.example.com'], 'such as registry.example.com/team'],
   [['--registry', 'team'], 'such as registry.example.com/team'],
   [['--registry', 'registry.example.com:5000/team'], 'add --no-clients'],
+  [['--registry', 'docker.io/team'], 'Docker Hub has no nested repositories'],
+  [['--registry', 'ghcr.io/team'], 'skopeo is not in the PATH'],
   [['--no-clients'], 'helm is not in the PATH'],
 ])('npm run release %j names the fix before it builds anything', async (args, message) => {
   const release = Program.spawn(process.execPath, ['scripts/release.ts', ...args], { PATH: '' });
