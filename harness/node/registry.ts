@@ -32,11 +32,11 @@ export async function startRegistry(
   const http = { addr: address, tls };
   await writeFile(configuration, JSON.stringify({ version: '0.1', storage, http }));
 
-  const [command = '', ...prefix] = network.prefix;
+  const [command, ...args] = [...network.prefix, program, 'serve', configuration];
   const logPath = join(directory, 'registry.log');
   const registry = await SupervisedProcess.start({
     command,
-    arguments: [...prefix, program, 'serve', configuration],
+    arguments: args,
     logPath,
   });
   const isListening = async (): Promise<boolean> =>

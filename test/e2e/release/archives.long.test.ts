@@ -37,11 +37,13 @@ needs(installed('skopeo')).describe('the image archives of a pushed release', ()
     await using registry = await startRegistry(host, authority, await freePort());
 
     await copyFile((await findNodeBinaries()).pause, directory('pause'));
-    await writeFile(directory('Dockerfile'), 'FROM scratch\nCOPY pause /\nENTRYPOINT ["/pause"]\n');
     const builder = await findDaemonlessBuilder();
     const repository = `${registry.address}/leasehold`;
     const tagOf = (architecture: string): string => `${repository}:${architecture}`;
     for (const architecture of ARCHITECTURES) {
+      // The steps must differ, or buildah's cache returns the image of the other architecture.
+      const steps = `FROM scratch\nCOPY pause /${architecture}\nENTRYPOINT ["/${architecture}"]\n`;
+      await writeFile(directory('Dockerfile'), steps);
       await builder.build({ tag: tagOf(architecture), directory: directory(), architecture });
     }
     const digest = await builder.pushIndex(`${repository}:${VERSION}`, ARCHITECTURES.map(tagOf));

@@ -263,7 +263,7 @@ needs(QEMU).test('the registry has an arm64 image whose programs start', async (
 needs(SYFT, SKOPEO).test(
   'Syft finds Node, tini and the bundled packages in the image',
   async () => {
-    const archive = `release/leasehold-${VERSION}-image-amd64.tar`;
+    const archive = `docker-archive:release/leasehold-${VERSION}-image-amd64.tar`;
     const command = commandOn('SECURITY.md', 'syft').replace(/\S+$/, archive);
     const found = await sh(`SYFT_CHECK_FOR_APP_UPDATE=false ${command}`);
     const { components } = JSON.parse(
