@@ -2,8 +2,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import type { Pair } from './pairs.ts';
-import type { Result, Results } from './results.ts';
-import { isSupported, SUITES } from './suites.ts';
+import type { Results } from './results.ts';
+import { SUITES } from './suites.ts';
 
 const path = join(import.meta.dirname, '../../../docs/design/reliability.md');
 const BEGIN = '<!-- begin: written by `npm run versions` -->';
@@ -19,31 +19,29 @@ export async function writePage(pairs: readonly Pair[], results: Results): Promi
   await writeFile(path, await format(parts.join('\n\n'), { ...style, parser: 'markdown' }));
 }
 
-function renderResults(pairs: readonly Pair[], results: Results): string {
-  const rows = pairs.map((pair) => {
-    const { name, storage } = pair;
-    const found = results[name] ?? {};
-    const commits = SUITES.flatMap((suite) => found[suite]?.commit ?? []);
-    const cells = [
-      `\`${name}\``,
-      [...new Set(SUITES.flatMap((suite) => found[suite]?.apiServer ?? []))].join(', '),
-      `${storage.kind} ${storage.version}`,
-      ...SUITES.map((suite) => (isSupported(suite, pair) ? summary(found[suite]) : 'needs 1.30')),
-      [...new Set(commits)].map((commit) => `\`${commit}\``).join(', '),
-    ];
-    return `| ${cells.join(' | ')} |`;
-  });
-  return `| pair | kube-apiserver | storage | ${SUITES.join(' | ')} | commit |
-|${' --- |'.repeat(SUITES.length + 4)}
-${rows.join('\n')}
+/** Lists only suites that have passed, under the version of leasehold that they tested. Pairs with equal results share a row. */
+export function renderResults(pairs: readonly Pair[], results: Results): string {
+  const rows = new Map<string, string[]>();
+  for (const { name, storage } of pairs) {
+    const passed = SUITES.flatMap((suite) => {
+      const result = results[name]?.[suite];
+      return result?.failed.length === 0 && result.passed > 0 ? [{ suite, ...result }] : [];
+    });
+    for (const { leasehold, apiServer } of passed) {
+      const suites = passed
+        .filter((other) => other.leasehold === leasehold && other.apiServer === apiServer)
+        .map(({ suite }) => suite);
+      const row = `${leasehold} | ${storage.kind} ${storage.version} | ${suites.join(', ')}`;
+      rows.set(row, [...(rows.get(row) ?? []), apiServer]);
+    }
+  }
+  const lines = [...rows].map(
+    ([row, servers]) => `| ${[...new Set(servers)].join(', ')} | ${row} |`,
+  );
+  return `| kube-apiserver | leasehold | storage | suites that passed |
+| --- | --- | --- | --- |
+${lines.join('\n')}
 ${failures(pairs, results)}`;
-}
-
-function summary(result: Result | undefined): string {
-  if (!result) return 'not run yet';
-  const { passed, failed } = result;
-  const failures = failed.length > 0 ? `, ${String(failed.length)} failed` : '';
-  return `${String(passed)} passed${failures}`;
 }
 
 function failures(pairs: readonly Pair[], results: Results): string {

@@ -7,6 +7,8 @@ import type { Suite } from './suites.ts';
 export interface Result {
   /** The commit that was tested. */
   readonly commit: string;
+  /** The package's major and minor version at that commit, such as `0.3`. */
+  readonly leasehold: string;
   /** The version that the tested kube-apiserver reported. */
   readonly apiServer: string;
   readonly passed: number;

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { open, readFile, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
+import { VERSION } from '../../../src/client/version.ts';
 import { REPORTERS } from '../../support/ledger.ts';
 import type { Pair } from './pairs.ts';
 import { versionOf } from './programs.ts';
@@ -79,7 +80,8 @@ export async function runSuite(
   if (found.passed === 0 && found.failed.length === 0) {
     throw new ClusterProcessError(`suite ${suite} did not start on ${pair.name}; see ${log}`);
   }
-  return { ...found, commit, apiServer: versionOf(join(assets, 'kube-apiserver')) };
+  const leasehold = VERSION.replace(/\.\d+$/, '');
+  return { ...found, commit, leasehold, apiServer: versionOf(join(assets, 'kube-apiserver')) };
 }
 
 /** Extracts the number of passed tests and the names of the failed tests from a report. */
