@@ -5,36 +5,53 @@ import { COMMANDS } from '../../src/cli/commands.ts';
 
 const help = new Help();
 
+/** Flags that several commands take, and that the page lists once. */
+interface FlagGroup {
+  readonly name: string;
+  readonly options: readonly Option[];
+}
+
 /** Returns the reference of all commands and flags, generated from their definitions. */
 export async function commandsPage(): Promise<string> {
   const program = new Command('leasehold');
   for (const add of COMMANDS) add(program);
   const connection = addClusterOptions(new Command()).options;
+  const confirmation = (
+    program.commands.find((command) => command.name() === 'trigger')?.options ?? []
+  ).filter(({ long = '' }) => ['--yes', '--dry-run', '--output'].includes(long));
+  const groups = [
+    { name: 'Connection', options: connection },
+    { name: 'Confirmation', options: confirmation },
+  ];
   const overview = program.commands.map((command) => [
     `[\`${command.name()}\`](#${command.name()})`,
-    escaped(help.subcommandDescription(command)),
+    escaped(command.description()),
   ]);
   const parts = [
     '# Commands and flags',
     '<!-- Written by `npm run reference` from the commands in src/cli. -->',
     '`leasehold COMMAND --help` adds details, examples and exit codes. [The command line](../operations/cli.md) explains the output.',
     table(['command', 'what it does'], overview),
-    '## Connection flags',
-    table(['flag', 'meaning'], connection.map(optionRow)),
-    ...program.commands.flatMap((command) => sectionOf(command, connection)),
+    ...groups.flatMap(({ name, options }) => [
+      `## ${name} flags`,
+      table(['flag', 'meaning'], options.map(optionRow)),
+    ]),
+    ...program.commands.flatMap((command) => sectionOf(command, groups)),
   ];
   return format(parts.join('\n\n'), { parser: 'markdown' });
 }
 
-function sectionOf(command: Command, connection: readonly Option[]): string[] {
+function sectionOf(command: Command, groups: readonly FlagGroup[]): string[] {
   const isSame = (one: Option, other: Option): boolean =>
     one.flags === other.flags && one.description === other.description;
-  const connects = connection.every((flag) =>
-    command.options.some(({ long }) => long === flag.long),
+  const taken = groups.filter(({ options }) =>
+    options.every((flag) => command.options.some(({ long }) => long === flag.long)),
   );
-  // A command that gives a connection flag another meaning lists that flag itself.
+  const shared = taken.flatMap(({ options }) => options);
+  const links = taken.map(({ name }) => `[${name}](#${name}-flags)`.toLowerCase());
+  // A command that gives a shared flag another meaning lists that flag itself.
   const own = command.options.filter(
-    (option) => !option.hidden && !(connects && connection.some((flag) => isSame(flag, option))),
+    (option) => !option.hidden && !shared.some((flag) => isSame(flag, option)),
   );
   const rows = [
     ...help
@@ -45,9 +62,9 @@ function sectionOf(command: Command, connection: readonly Option[]): string[] {
   return [
     `## ${command.name()}`,
     `\`\`\`text\n${help.commandUsage(command)}\n\`\`\``,
-    escaped(command.description()),
+
     ...(rows.length > 0 ? [table(['argument or flag', 'meaning'], rows)] : []),
-    ...(connects ? ['It also takes the [connection flags](#connection-flags).'] : []),
+    ...(links.length > 0 ? [`Shared flags: ${links.join(', ')}.`] : []),
   ];
 }
 
