@@ -105,7 +105,7 @@ async function confirmAndResign(
   run.line(
     leadsAgain
       ? `${old} resigned, and leads again: no other candidate took the Lease in time.`
-      : `${old} does not lead any more; ${leaderText(awaited.lease)}.`,
+      : `${old} no longer leads; ${leaderText(awaited.lease)}.`,
   );
   return 0;
 }

@@ -139,7 +139,7 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     const chosen = await gate.reportingConflict({ port }, server.listen(port));
     try {
       if (metrics) printMessage(`serves metrics at port ${String(await metrics.listen(sidecar))}`);
-      printMessage(`serves this machine at http://127.0.0.1:${String(chosen)}`);
+      printMessage(`listening at http://127.0.0.1:${String(chosen)}`);
       await firstAbort(signals.waiting);
     } finally {
       await sidecar.close();

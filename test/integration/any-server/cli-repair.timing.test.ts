@@ -60,7 +60,7 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   const timeout = ['--timeout', '60s'];
   const resigned = await fixture().run('resign', 'orderly', '--to', 'two', '--yes', ...timeout);
   expect(resigned).toMatchObject({ code: 0, errors: '' });
-  expect(resigned.output).toMatch(/one does not lead any more; two leads now/);
+  expect(resigned.output).toMatch(/one no longer leads; two leads now/);
   await first.printed(/ended\n$/);
   await second.printed(/pid/);
   const { annotations = {} } = (await fixture().mustLease('orderly')).metadata;

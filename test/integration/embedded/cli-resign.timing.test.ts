@@ -34,7 +34,7 @@ it('resign --force takes the Lease from a client-go leader that ignores resign r
   await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
   const forced = await start('resign', 'foreign-leader', '--yes', '--force').finished;
   if (forced.code === 0) {
-    expect(forced.output).toMatch(/go does not lead any more; ours leads now/);
+    expect(forced.output).toMatch(/go no longer leads; ours leads now/);
     await candidate.printed(/pid/);
     await elector.waitFor('stopped-leading');
   } else {
