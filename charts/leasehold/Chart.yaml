@@ -1,6 +1,6 @@
 apiVersion: v2
 name: leasehold
-description: Frees the locks of ended containers at once, and gives applications, people and the guard their permissions
+description: Distributed locks and leader election on Kubernetes Leases, with failover in about a second after a container crashes
 type: application
 version: 0.4.0
 appVersion: 0.4.0

@@ -11,7 +11,7 @@ import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './unt
 export interface LockOptions {
   /**
    * If the holder dies, the lock stays taken for this long, so that requests which the holder had already sent can
-   * finish. Whole seconds up to an hour, 0 by default. Use the same value in all programs; see `docs/guides/locks.md`.
+   * finish. Whole seconds up to an hour, 0 by default. Use the same value in all programs.
    */
   readonly lockDelay?: Duration;
 }
@@ -134,7 +134,7 @@ export class Lock {
 
   /**
    * Asks the current holders to release the lock: their `held.releaseRequested` aborts. Each holder decides whether to release.
-   * See `docs/guides/locks.md`.
+   * See `docs/reference/locks.md`.
    *
    * @returns the number of holders: 0 if the lock is free
    * @throws LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`, `API_UNREACHABLE`

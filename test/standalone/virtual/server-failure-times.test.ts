@@ -18,7 +18,7 @@ function expectBetween(value: number, min: number, max: number): void {
   expect(value).toBeLessThanOrEqual(max);
 }
 
-// These are the times under "When something fails" in docs/guides/lock-server.md. The delays place the failure at
+// These are the times in docs/guides/lock-server.md and docs/operations/control-plane.md. The delays place the failure at
 // different points between two heartbeats.
 describe.each([9_000, 12_000, 14_900, 15_100])(
   'a failure %i ms after a lock server granted a lock',
