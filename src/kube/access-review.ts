@@ -9,6 +9,7 @@ export interface Access {
   readonly verb: string;
   readonly group: string;
   readonly resource: string;
+  readonly subresource?: string;
 }
 
 /** A rule of a Role. */

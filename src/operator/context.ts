@@ -32,6 +32,8 @@ export interface Context {
   /** The namespaces to watch; `[undefined]` means all namespaces. */
   readonly namespaces: readonly (string | undefined)[];
   readonly patterns: readonly RegExp[];
+  /** Whether the operator may read and time out the Jobs of Pods that request locks. */
+  readonly jobLocks: boolean;
   readonly pods: PodStore;
   readonly lockingPods: LockingPodStore;
   readonly lockStore: LockStore;

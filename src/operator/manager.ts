@@ -40,6 +40,8 @@ export interface ManagerOptions {
   readonly leaderLabel?: boolean | undefined;
   /** Whether to take locks for Pods that have the label `leasehold.dev/lock`. The default is `false`. */
   readonly podLocks?: boolean | undefined;
+  /** Whether Pod locks honour `leasehold.dev/scope` and `leasehold.dev/max-wait`. The default is `false`. */
+  readonly jobLocks?: boolean | undefined;
   /** The operator reports a lock whose queue has not moved for this many TTLs. 0 disables the report. */
   readonly stuckAfter: number;
 }
@@ -165,7 +167,14 @@ export class Manager {
 }
 
 function createContext(
-  { requests, clock, random, report, patterns = holderPatterns() }: ManagerOptions,
+  {
+    requests,
+    clock,
+    random,
+    report,
+    patterns = holderPatterns(),
+    jobLocks = false,
+  }: ManagerOptions,
   { pods, lockingPods, locks: lockStore, jobs, holderChanges, stuck }: Cache,
   namespaces: Context['namespaces'],
   monitor: WorkMonitor,
@@ -184,6 +193,7 @@ function createContext(
     random,
     namespaces,
     patterns,
+    jobLocks,
     pods,
     lockingPods,
     lockStore,

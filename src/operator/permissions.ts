@@ -34,6 +34,11 @@ const LABEL_RULES: readonly Rule[] = [
  */
 const POD_LOCK_RULES: readonly Rule[] = [core('pods', 'get', 'patch'), leases('create')];
 
+const JOB_LOCK_RULES: readonly Rule[] = [
+  { group: 'batch', resource: 'jobs', verbs: ['get', 'delete'] },
+  { group: 'batch', resource: 'jobs/status', verbs: ['patch'] },
+];
+
 /** The permissions that the operator needs in its own namespace, for leader election. */
 const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
 
@@ -55,6 +60,7 @@ export async function checkOperatorPermissions(
   features: {
     readonly leaderLabel?: boolean | undefined;
     readonly podLocks?: boolean | undefined;
+    readonly jobLocks?: boolean | undefined;
   } = {},
 ): Promise<string[]> {
   const missingInOwn = await missingIn(requests, own, OWN_RULES);
@@ -62,6 +68,7 @@ export async function checkOperatorPermissions(
     ...RULES,
     ...(features.leaderLabel ? LABEL_RULES : []),
     ...(features.podLocks ? POD_LOCK_RULES : []),
+    ...(features.jobLocks ? JOB_LOCK_RULES : []),
   ];
   const missingByNamespace: string[][] = [];
   for (const namespace of namespaces ?? [undefined]) {
@@ -95,7 +102,12 @@ async function missingIn(
 }
 
 async function isAllowed(requests: Requests, access: Access): Promise<boolean> {
-  const review = await reviewAccess(requests, access);
+  const [resource = '', subresource] = access.resource.split('/');
+  const review = await reviewAccess(requests, {
+    ...access,
+    resource,
+    ...(subresource && { subresource }),
+  });
   if (review.kind === 'done') return review.body !== false;
   // If the access review itself is forbidden, assume that the permission exists. A missing permission then fails on
   // first use.

@@ -43,7 +43,7 @@ export async function runOperator(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, namespace } = cluster;
-  const { patterns, leaderLabel, podLocks, port, stuckAfter, logger } = options;
+  const { port, logger, ...settings } = options;
   const namespaces = options.namespaces && [...new Set(options.namespaces)];
   const metrics = new Metrics(clock);
   const transport = new CountingTransport(
@@ -64,7 +64,7 @@ export async function runOperator(
     report({ type: 'failed', what: 'watch all namespaces', error });
   }
   const deps = { requests: transport, clock, random: Math.random, report };
-  const manager = new Manager({ ...deps, namespaces, patterns, leaderLabel, podLocks, stuckAfter });
+  const manager = new Manager({ ...settings, ...deps, namespaces });
   metrics.observe(manager);
   const { registry } = metrics;
   const livenessProblem = (): string | undefined => {

@@ -10,6 +10,7 @@ interface OperatorFlags {
   readonly electionNamespace?: string;
   readonly leaderLabel?: true;
   readonly podLocks?: true;
+  readonly jobLocks?: true;
   readonly holderPattern?: readonly string[];
   readonly port: string;
   readonly stuckAfter: string;
@@ -72,6 +73,10 @@ export function addOperatorCommand(program: Command): void {
     .option('--leader-label', 'label the Pods of leaders, so that Services can select them')
     .option('--pod-locks', 'take locks for Pods that have the label leasehold.dev/lock')
     .option(
+      '--job-locks',
+      'let a Job hold a Pod lock across its Pods, and limit its wait; needs --pod-locks',
+    )
+    .option(
       '--holder-pattern <regexp>',
       'regular expression that extracts the Pod name from the holderIdentity of a Lease, for libraries that the operator does not know: (?<pod>...) matches the name, and (?<unique>...) a part that each process generates; may be repeated',
       repeated,
@@ -98,6 +103,8 @@ async function operate(flags: OperatorFlags): Promise<number> {
   const signals = new SignalHandling();
   const port = portOf('--port', flags.port || '0');
   const stuckAfter = stuckAfterOf(flags.stuckAfter);
+  if (flags.jobLocks && !flags.podLocks)
+    throw invalid('--job-locks needs Pod locks: add --pod-locks');
   const [{ openCluster }, { runOperator }, { holderPatterns }, { checkNamespace }, { pino }] =
     await Promise.all([
       import('../../kube/cluster.ts'),
@@ -115,9 +122,17 @@ async function operate(flags: OperatorFlags): Promise<number> {
     { name: 'leasehold-operator', level },
     pino.destination({ fd: 1, sync: true }),
   );
-  const leaderLabel = flags.leaderLabel ?? false;
-  const podLocks = flags.podLocks ?? false;
-  const options = { namespaces, patterns, leaderLabel, podLocks, port, stuckAfter, logger };
+  const { leaderLabel, podLocks, jobLocks } = flags;
+  const options = {
+    namespaces,
+    patterns,
+    leaderLabel,
+    podLocks,
+    jobLocks,
+    port,
+    stuckAfter,
+    logger,
+  };
   await runOperator(cluster, options, signals.waiting);
   return 0;
 }

@@ -77,7 +77,13 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.info({ event, namespace, lease, holder, silentMs }, message);
   } else if (report.type === 'deleted') {
     logger.debug({ event, ...report.session }, `deleted session ${report.session.name}`);
-  } else {
+  } else if (report.type === 'job-timed-out') {
+    const { job, outcome, message } = report;
+    logger.info(
+      { event, namespace: job.namespace, job: job.name, outcome },
+      `Job ${job.name} ${message}`,
+    );
+  } else if (report.type !== 'job-began') {
     logPodLock(logger, report);
   }
 }

@@ -2,6 +2,8 @@ import type { LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
+import type { LockingJob } from '../../protocol/pod-lock/job.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
 import type { TermEnd } from '../proofs/term-end.ts';
 import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
@@ -20,10 +22,17 @@ export interface NamespacedPod extends PodRef {
  * Why the operator released a Pod's lock. `ended`: none of the Pod's containers runs. `unconfirmed`: the Pod is missing
  * or in a terminal phase, and its grace period has passed. The kubelet has not confirmed that the containers have
  * exited. `copied`: the entry was copied from a lock in another namespace. `out-of-service`: a taint states that the
- * Pod's node is shut down.
+ * Pod's node is shut down. `job-idle`: the Pod has ended, and its unfinished Job has started no other Pod in time.
  */
 export type PodReleaseReason =
-  'ended' | 'ready' | 'exited' | 'at-most' | 'unconfirmed' | 'copied' | 'out-of-service';
+  | 'ended'
+  | 'ready'
+  | 'exited'
+  | 'at-most'
+  | 'unconfirmed'
+  | 'copied'
+  | 'out-of-service'
+  | 'job-idle';
 
 /** Identifies a lock, and a Pod that requests the lock through its label. `namespace` is the lock's namespace. */
 interface PodLockRef extends Omit<LockRef, 'lockUid'> {
@@ -144,7 +153,19 @@ export type Report =
       readonly fence: bigint;
       readonly waitedMs: number;
     })
-  | (PodLockRef & { readonly type: 'pod-released'; readonly reason: PodReleaseReason })
+  | (PodLockRef & {
+      readonly type: 'pod-released';
+      readonly reason: PodReleaseReason;
+      readonly pod: Pick<EntryPod, 'job'>;
+    })
+  /** A Pod of a Job with `max-wait` is about to be ungated. */
+  | { readonly type: 'job-began'; readonly job: LockingJob }
+  | {
+      readonly type: 'job-timed-out';
+      readonly job: LockingJob;
+      readonly outcome: 'failed' | 'skipped';
+      readonly message: string;
+    }
   /** Why a gated Pod waits, or what is wrong with a Pod's lock. */
   | { readonly type: 'pod-notice'; readonly pod: NamespacedPod; readonly notice: Notice }
   | {

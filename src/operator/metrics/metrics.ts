@@ -10,6 +10,7 @@ import { computed, NAMESPACE_LABELS, namespaceLabels, type Sample } from './comp
 import { observeControllers } from './controller-metrics.ts';
 import { observePodLocks } from './pod-lock-metrics.ts';
 import { observeRenewals } from './renewal-metrics.ts';
+import { SkippedRuns } from './skipped-runs.ts';
 
 /** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
 const LONG_BUCKETS = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
@@ -93,10 +94,27 @@ export class Metrics {
     LONG_BUCKETS,
     NAMESPACE_LABELS,
   );
+  readonly #jobTimeouts = this.#counter(
+    'leasehold_job_lock_timeouts_total',
+    'Jobs that did not get their lock within leasehold.dev/max-wait, by outcome.',
+    { outcome: ['failed', 'skipped'] },
+  );
+  readonly #skippedRuns: SkippedRuns;
   readonly #podReleases = this.#counter(
     'leasehold_pod_lock_releases_total',
     'Locks that the operator released for Pods, by reason.',
-    { reason: ['ended', 'ready', 'exited', 'at-most', 'unconfirmed', 'copied', 'out-of-service'] },
+    {
+      reason: [
+        'ended',
+        'ready',
+        'exited',
+        'at-most',
+        'unconfirmed',
+        'copied',
+        'job-idle',
+        'out-of-service',
+      ],
+    },
   );
   readonly #leads: Gauge;
   /** For each histogram, the namespaces whose series have been initialized. */
@@ -107,6 +125,13 @@ export class Metrics {
     const registers = [this.registry];
     collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
     registerBuildInfo(this.registry);
+    this.#skippedRuns = new SkippedRuns(clock);
+    computed(this.registry, Gauge)(
+      'leasehold_cronjob_consecutive_skips',
+      'Runs of a CronJob that were skipped since it last got its lock.',
+      ['cronjob_namespace', 'cronjob'],
+      () => this.#skippedRuns.samples(),
+    );
     this.#leads = new Gauge({
       name: 'leasehold_operator_leader',
       help: '1 if this replica is the leader, otherwise 0.',
@@ -140,6 +165,7 @@ export class Metrics {
 
   leads(isLeader: boolean): void {
     this.#leads.set(isLeader ? 1 : 0);
+    this.#skippedRuns.clear();
   }
 
   report(report: Report): void {
@@ -151,7 +177,11 @@ export class Metrics {
     else if (report.type === 'leader-label') this.#labels.inc({ change: report.change });
     else if (report.type === 'lost') this.#lost.inc({ how: report.how });
     else if (report.type === 'pod-released') this.#podReleases.inc({ reason: report.reason });
-    else if (report.type === 'pod-ungated') {
+    else if (report.type === 'job-began') this.#skippedRuns.report(report);
+    else if (report.type === 'job-timed-out') {
+      this.#jobTimeouts.inc({ outcome: report.outcome });
+      this.#skippedRuns.report(report);
+    } else if (report.type === 'pod-ungated') {
       this.#podWaits.observe(namespaceLabels(report.namespace), report.waitedMs / 1_000);
     } else if (report.type === 'settled' && report.session) {
       this.#reclaimTime.observe(report.tookMs / 1_000);

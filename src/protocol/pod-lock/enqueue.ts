@@ -4,7 +4,7 @@ import { annotated, type Lease } from '../lease.ts';
 import { contradicts } from '../mode.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, type LockRecord } from '../record.ts';
 import { lockSpec } from '../settle.ts';
-import { formatPodEntry, podOfEntry } from './entry.ts';
+import { formatPodEntry, isOfSameJob, podOfEntry } from './entry.ts';
 import type { WaitingPod } from './locking-pod.ts';
 
 /** The maximum number of Pods in the queue of a lock's Lease. Further gated Pods wait without an entry in the Lease. */
@@ -40,14 +40,15 @@ export function freePlaces(record: LockRecord | undefined): number {
 }
 
 /**
- * Whether the Pod may be added to the lock's Lease. False if the Pod already has an entry. Also false if a process in
- * the lock declares a different number of permits, because the Pod's entry would make the lock calls of that process
- * fail.
+ * Whether the Pod may be added to the lock's Lease. False if the Pod or its Job already has an entry. Also false if a
+ * process in the lock declares a different number of permits, because the Pod's entry would make the lock calls of that
+ * process fail.
  */
 export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boolean {
   // A Pod that waits for another controller, such as Kueue, would hold the lock without being able to start.
   if (pod.otherGates.length > 0) return false;
   return [...(record?.holders ?? []), ...(record?.queue ?? [])].every((entry) => {
+    if (isOfSameJob(entry, pod)) return false;
     const owner = podOfEntry(entry);
     return owner ? owner.uid !== pod.uid : !contradicts(pod.request, entry);
   });
@@ -87,7 +88,7 @@ export function enqueuedLease(
  * Builds a Pod's attempt id, which starts with the Pod's queue position. The queue is sorted by `seen` and then by
  * attempt id, so the position orders Pods that have the same `seen`.
  */
-function podAttemptId(position: number, session: string): string {
+export function podAttemptId(position: number, session: string): string {
   const prefix = String(position).padStart(POSITION_DIGITS, '0');
   return attemptId(prefix + session.slice(-SUFFIX_DIGITS), 1);
 }

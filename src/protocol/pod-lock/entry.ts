@@ -3,6 +3,7 @@ import { FORMAT_VERSION, formatEntry, positiveInteger, type Entry } from '../ent
 import { sessionPrefix } from '../lease-name.ts';
 import { ANY_CONTAINER, CONTAINER_ANNOTATION, ROLE_LABEL, type Lease } from '../lease.ts';
 import { NEVER_EXPIRES } from '../record.ts';
+import { formatOwner, parseOwner, type OwnerRef } from './job.ts';
 import type { LockingPod, WaitingPod } from './locking-pod.ts';
 import { formatUntil, parseUntil } from './request.ts';
 
@@ -30,6 +31,10 @@ export interface EntryPod {
   readonly untilReady: boolean;
   readonly untilExited: string | undefined;
   readonly atMostSeconds: number | undefined;
+  /** With `scope: job`: the Job for which the Pod holds or awaits the lock. */
+  readonly job?: OwnerRef;
+  /** Set if the Pod did not queue, because its Job already held the lock. */
+  readonly hasJoined?: true;
 }
 
 /** Entries are immutable, and the operator's diagnosis reads each one many times, every few seconds. */
@@ -48,6 +53,17 @@ export function statedPermits(entry: Entry): number {
   return positiveInteger(own) ?? entry.of ?? 1;
 }
 
+/** Whether the entry holds or awaits the lock for the Job of this Pod. */
+export function isOfSameJob(entry: Entry, { namespace, request, ownerJob }: WaitingPod): boolean {
+  const owner = podOfEntry(entry);
+  if (!owner?.job || request.scope !== 'job') return false;
+  return (
+    owner.job.uid === ownerJob?.uid &&
+    owner.namespace === namespace &&
+    owner.lockNamespace === request.namespace
+  );
+}
+
 function parsePod(text: string): EntryPod | undefined {
   const fields = parsePairs(text);
   const uid = fields?.get('pod');
@@ -55,6 +71,7 @@ function parsePod(text: string): EntryPod | undefined {
     /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(fields?.get('name') ?? '') ?? [];
   if (!fields || !uid || !namespace || !name) return undefined;
   const lockNamespace = fields.get('in');
+  const job = parseOwner(fields.get('job'));
   return {
     namespace,
     name,
@@ -63,6 +80,8 @@ function parsePod(text: string): EntryPod | undefined {
     ...(lockNamespace !== undefined && { lockNamespace }),
     ...parseUntil(fields.get('until')),
     atMostSeconds: positiveInteger(fields.get('atmost')),
+    ...(job && { job }),
+    ...(fields.has('joined') && { hasJoined: true }),
   };
 }
 
@@ -72,7 +91,7 @@ function parsePod(text: string): EntryPod | undefined {
  * @param now - a Kubernetes MicroTime
  */
 export function formatPodEntry(
-  { namespace, name, uid, graceSeconds, request }: WaitingPod,
+  { namespace, name, uid, graceSeconds, request, ownerJob }: WaitingPod,
   session: { readonly name: string; readonly uid: string },
   seen: bigint | undefined,
   now: string,
@@ -84,6 +103,7 @@ export function formatPodEntry(
     in: request.namespace,
     until: formatUntil(request),
     atmost: request.atMostSeconds,
+    job: request.scope && ownerJob && formatOwner(ownerJob),
   };
   return formatEntry({
     session: session.name,

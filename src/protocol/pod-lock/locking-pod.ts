@@ -1,12 +1,15 @@
 import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
 import { parseVersion } from '../lease.ts';
+import { controllerOf, type OwnerRef } from './job.ts';
 import { podLifecycle, type PodLifecycle } from './pod-end.ts';
 import { podHealth, type PodHealth } from './pod-health.ts';
 import {
   FENCE_ANNOTATION,
+  hasJobOptions,
   LOCK_GATE,
   LOCK_LABEL,
   LOCK_NAMESPACE_ANNOTATION,
+  NOT_A_JOB,
   parseRequest,
   type PodLockRequest,
 } from './request.ts';
@@ -52,6 +55,7 @@ export interface LockingPod extends PodLifecycle, PodHealth {
   /** When the last container exited, by the node's clock. Undefined if none has. */
   readonly lastExitAt: number | undefined;
   readonly workload: Workload | undefined;
+  readonly ownerJob?: OwnerRef;
 }
 
 /** The owner of a Pod that replaces it in a rolling update. */
@@ -75,9 +79,12 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
   const annotations = objectAt(metadata, 'annotations');
   const gates = list(spec.schedulingGates).map((gate) => text(gate.name));
   const isGated = gates.includes(LOCK_GATE);
-  const parsed =
+  const ownerJob = controllerOf(metadata, 'Job');
+  const stated =
     parseRequest(namespace, labels, annotations, spec) ??
     (isGated ? GATE_WITHOUT_LABEL : undefined);
+  const parsed =
+    stated && 'name' in stated && hasJobOptions(stated) && !ownerJob ? NOT_A_JOB : stated;
   const condition = (type: string): Json =>
     list(status.conditions).find((one) => one.type === type) ?? {};
   const scheduled = condition('PodScheduled');
@@ -115,6 +122,7 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     ...podLifecycle(metadata, spec, status),
     lastExitAt: lastExitAt(status),
     workload: workloadOf(metadata, labels),
+    ...(ownerJob && { ownerJob }),
   };
 }
 

@@ -10,3 +10,6 @@ export function unconfirmedHoldMs(pod: {
 }): number {
   return pod.graceSeconds * 1_000 + (pod.hasStarted ? MARGIN_MS : STARTUP_MARGIN_MS);
 }
+
+/** How long a Job keeps its lock without a Pod. The Job controller's longest backoff is 10 minutes. */
+export const MAX_JOB_IDLE_MS = 660_000;

@@ -18,11 +18,14 @@ export const MODE_ANNOTATION = 'leasehold.dev/mode';
 export const UNTIL_ANNOTATION = 'leasehold.dev/until';
 const AT_MOST_ANNOTATION = 'leasehold.dev/at-most';
 export const LOCK_NAMESPACE_ANNOTATION = 'leasehold.dev/lock-namespace';
+const SCOPE_ANNOTATION = 'leasehold.dev/scope';
+export const MAX_WAIT_ANNOTATION = 'leasehold.dev/max-wait';
+const ON_TIMEOUT_ANNOTATION = 'leasehold.dev/on-timeout';
 /** The fencing token. The operator sets it in the same write that removes the gate. */
 export const FENCE_ANNOTATION = 'leasehold.dev/fence';
 
 /** The lock that a Pod requests, and its options. The chart's admission policy accepts the same values. */
-export interface PodLockRequest {
+export interface PodLockRequest extends JobOptions {
   /** The namespace of the lock, which may differ from the Pod's. */
   readonly namespace: string;
   readonly name: LeaseName;
@@ -33,6 +36,13 @@ export interface PodLockRequest {
   /** The container whose final exit ends the hold. */
   readonly untilExited: string | undefined;
   readonly atMostSeconds: number | undefined;
+}
+
+interface JobOptions {
+  /** Set if the Pod's Job holds the lock, across retries and parallel Pods. */
+  readonly scope?: 'job';
+  /** How long the Job may wait for its first grant, and what happens to it then. */
+  readonly maxWait?: { readonly seconds: number; readonly onTimeout: 'fail' | 'skip' };
 }
 
 export interface InvalidRequest {
@@ -82,6 +92,8 @@ export function parseRequest(
   if (!DNS_LABEL.test(namespace)) {
     return invalid(LOCK_NAMESPACE_ANNOTATION, 'use the name of a namespace');
   }
+  const jobOptions = parseJobOptions(option, invalid);
+  if ('invalid' in jobOptions) return jobOptions;
 
   const lockMode = mode === 'read' ? 'shared' : 'exclusive';
   return {
@@ -91,8 +103,49 @@ export function parseRequest(
     of: permits === undefined ? undefined : Number(permits),
     ...parseUntil(until),
     atMostSeconds,
+    ...jobOptions,
   };
 }
+
+function parseJobOptions(
+  option: (key: string) => string | undefined,
+  invalid: (key: string, fix: string) => InvalidRequest,
+): JobOptions | InvalidRequest {
+  const scope = option(SCOPE_ANNOTATION) ?? 'pod';
+  if (scope !== 'pod' && scope !== 'job') return invalid(SCOPE_ANNOTATION, 'use pod or job');
+  const endsEarly =
+    (option(UNTIL_ANNOTATION) ?? 'end') !== 'end' || option(AT_MOST_ANNOTATION) !== undefined;
+  if (scope === 'job' && endsEarly) {
+    return invalid(
+      SCOPE_ANNOTATION,
+      `remove it, or remove ${UNTIL_ANNOTATION} and ${AT_MOST_ANNOTATION}, which end a hold before its Job`,
+    );
+  }
+  const maxWait = option(MAX_WAIT_ANNOTATION);
+  const seconds = maxWait === '0s' ? 0 : secondsOf(maxWait ?? '');
+  if (maxWait !== undefined && seconds === undefined) {
+    return invalid(MAX_WAIT_ANNOTATION, 'use a duration such as 0s, 10m or 1h30m, up to 596h');
+  }
+  const onTimeout = option(ON_TIMEOUT_ANNOTATION) ?? 'fail';
+  if (onTimeout !== 'fail' && onTimeout !== 'skip')
+    return invalid(ON_TIMEOUT_ANNOTATION, 'use fail or skip');
+  if (maxWait === undefined && option(ON_TIMEOUT_ANNOTATION) !== undefined) {
+    return invalid(ON_TIMEOUT_ANNOTATION, `remove it, or add ${MAX_WAIT_ANNOTATION}`);
+  }
+  return {
+    ...(scope === 'job' && { scope }),
+    ...(seconds !== undefined && { maxWait: { seconds, onTimeout } }),
+  };
+}
+
+/** Whether the request works only for the Pod of a Job, and with the chart value `operator.jobLocks`. */
+export function hasJobOptions({ scope, maxWait }: PodLockRequest): boolean {
+  return scope !== undefined || maxWait !== undefined;
+}
+
+export const NOT_A_JOB: InvalidRequest = {
+  invalid: `the annotations ${SCOPE_ANNOTATION} and ${MAX_WAIT_ANNOTATION} work only for the Pods of a Job: remove them, or use a Job`,
+};
 
 type Until = Pick<PodLockRequest, 'untilReady' | 'untilExited'>;
 

@@ -16,7 +16,9 @@ const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
 const TTL_SECONDS = 15;
 
-type OperatorFeatures = Partial<Pick<ManagerOptions, 'leaderLabel' | 'podLocks' | 'namespaces'>>;
+type OperatorFeatures = Partial<
+  Pick<ManagerOptions, 'leaderLabel' | 'podLocks' | 'jobLocks' | 'namespaces'>
+>;
 
 /** A Pod with a process that uses locks. The test plays the role of its kubelet. */
 export type TestPod = ReturnType<OperatorWorld['process']>;

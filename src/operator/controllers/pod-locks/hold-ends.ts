@@ -79,11 +79,15 @@ export class HoldEnds {
     await Promise.all(owners.map((owner) => this.#observeNode(owner)));
   }
 
-  /** When the record must be reconciled again, even if nothing changes. Infinity if no timer runs. */
-  nextDeadline(record: LockRecord | undefined): number {
+  /**
+   * When the record must be reconciled again, even if nothing changes. Infinity if no timer runs.
+   *
+   * @param kept - entries that stay although their timers have expired
+   */
+  nextDeadline(record: LockRecord | undefined, kept: readonly Entry[]): number {
     const deadlines = [...(record?.holders ?? []), ...(record?.queue ?? [])].flatMap((entry) => {
       const owner = podOfEntry(entry);
-      if (!owner) return [];
+      if (!owner || kept.includes(entry)) return [];
       const {
         limitAt = Infinity,
         recheckAt = Infinity,

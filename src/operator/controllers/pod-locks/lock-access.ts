@@ -1,5 +1,7 @@
 import { errorOf } from '../../../kube/status-error.ts';
+import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
 import type { Context } from '../../context.ts';
 
 /** How long the result of a SubjectAccessReview is cached. */
@@ -29,6 +31,13 @@ export class LockAccess {
   /** Returns the last known result, however old it is. Undefined if the Pod's access was never reviewed. */
   lastVerdict(pod: WaitingPod): Verdict | undefined {
     return isOwnNamespace(pod) ? 'allowed' : this.#reviews.get(keyOf(pod))?.verdict;
+  }
+
+  /** Whether messages about the Pod may name other users of the lock. A Pod gets an entry only after a review. */
+  mayInspect(pod: WaitingPod, record: LockRecord | undefined): boolean {
+    const verdict = this.lastVerdict(pod);
+    if (verdict !== undefined) return verdict === 'allowed';
+    return record?.queue.some((entry) => podOfEntry(entry)?.uid === pod.uid) ?? false;
   }
 
   /** Sends SubjectAccessReviews, unless the lock is in the Pod's namespace or a recent result is cached. */

@@ -1,6 +1,5 @@
 import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and-swap.ts';
 import { writeRecord } from '../../../kube/lease/write-record.ts';
-import { unlessNotFound } from '../../../kube/status-error.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import { FENCE_SCALE } from '../../../protocol/fence.ts';
 import { microTime, type Lease } from '../../../protocol/lease.ts';
@@ -14,20 +13,38 @@ import {
   type Newcomer,
 } from '../../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
-import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
+import {
+  jobHolds,
+  lacksJobToken,
+  leaseWithJobToken,
+  mayJoin,
+  type JobHold,
+} from '../../../protocol/pod-lock/job-hold.ts';
+import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
 import { settle, type Settlement } from '../../../protocol/settle.ts';
 import type { DeathDetector } from '../../../session/death-detector.ts';
 import { keyOfName, type NamespacedName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import type { NamespacedPod } from '../../events/report.ts';
 import { HoldEnds } from './hold-ends.ts';
+import { readJob } from './job-api.ts';
+import { JobHolds } from './job-holds.ts';
+import { JobTimeouts } from './job-timeouts.ts';
+import { KnownRecord } from './known-record.ts';
 import type { LockAccess } from './lock-access.ts';
 import { ensureFinalizer, ungate } from './pod-api.ts';
 import { PodSelector } from './pod-selector.ts';
 import type { PodSessions } from './pod-sessions.ts';
 import { ProcessObserver } from './process-observer.ts';
 import { UngateCheck } from './ungate-check.ts';
-import type { WaitingPods } from './waiting-pods.ts';
+import { holdersText, lockText } from './wait-text.ts';
+import type { Arrival, WaitingPods } from './waiting-pods.ts';
+
+/** The most Pods that join their Job in one write. The guard's cost grows with each new entry. */
+const MAX_JOINS = 8;
+/** Jobs are not watched, so a Pod that its Job's state holds back is checked again after this time. */
+const JOB_RECHECK_MS = 5_000;
 
 export interface ReconcilerDeps {
   readonly waiting: WaitingPods;
@@ -53,10 +70,9 @@ export class LockReconciler {
   readonly #processes: ProcessObserver;
   readonly #ungating: UngateCheck;
   readonly #selector: PodSelector;
-  /** The latest known state of the lock; undefined if the lock has no Lease. */
-  #record: LockRecord | undefined;
-  /** The cache is behind this reconciler's own reads and writes until it has reached this resourceVersion. */
-  #minVersion: bigint | undefined;
+  readonly #jobs: JobHolds;
+  readonly #timeouts: JobTimeouts;
+  readonly #known: KnownRecord;
   #isDone = true;
   #requeueAt = Infinity;
 
@@ -67,6 +83,9 @@ export class LockReconciler {
     this.#lock = lock;
     this.#cas = failFastContext(context.apiOf(lock.namespace), context.clock);
     this.#ends = new HoldEnds(context, lock.namespace);
+    this.#jobs = new JobHolds(context, this.#ends);
+    this.#timeouts = new JobTimeouts(context);
+    this.#known = new KnownRecord(this.#cas, lock.name);
     this.#ungating = new UngateCheck(context);
     this.#selector = new PodSelector(context, { ...deps, ungating: this.#ungating }, lock);
     this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
@@ -82,20 +101,35 @@ export class LockReconciler {
   }
 
   /**
-   * Releases the lock for Pods that have ended, ungates the Pods that hold it, and queues the next Pods. A handover
-   * needs only the first two steps. The watch event of each write causes another reconcile.
+   * Releases the lock for Pods that have ended, ungates the Pods that hold it, and queues the next Pods. The
+   * watch event of each write causes another reconcile.
    */
   async reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     this.#isDone = true;
     this.#requeueAt = Infinity;
     this.#ungating.expire();
-    if (!(await this.#attempt(() => this.#load()))) return { isDone: false, requeueAt: Infinity };
+    const due = this.#timeouts.due(this.#deps.waiting.of(this.#lock));
+    // No Job may time out behind a holder that only a stale cache still shows.
+    if (due.length > 0) this.#jobs.invalidate();
+    const cached = this.#context.lockStore.get(keyOfName(this.#lock))?.record;
+    if (
+      !(await this.#attempt(() =>
+        due.length > 0 ? this.#known.refresh() : this.#known.load(cached),
+      ))
+    ) {
+      await this.#timeOut(due, undefined);
+      return { isDone: false, requeueAt: Infinity };
+    }
+    const loaded = this.#record;
     const steps = [
+      () => this.#joinJobs(),
+      () => this.#jobs.observe(this.#record),
       () => this.#settle(),
       () => this.#ungateHolders(),
       () => this.#enqueue(),
-      () => this.#alignPermits(),
+      () => this.#known.replace(alignedLease),
       () => this.#ends.observe(this.#record),
+      () => this.#timeOut(due, loaded),
     ];
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
     // A queued Pod whose label was edited still waits for this lock.
@@ -103,7 +137,9 @@ export class LockReconciler {
     const isAwaited = hasQueuedPods || this.#deps.waiting.has(this.#lock);
     const requeueAt = Math.min(
       this.#requeueAt,
-      this.#ends.nextDeadline(this.#record),
+      this.#ends.nextDeadline(this.#record, this.#jobs.keptEntries(this.#record)),
+      this.#jobs.nextDeadline(this.#record),
+      this.#timeouts.nextDeadline(),
       this.#processes.observe(isAwaited ? this.#record : undefined),
     );
     return { isDone: this.#isDone, requeueAt };
@@ -140,32 +176,58 @@ export class LockReconciler {
     ].some(({ namespace }) => namespace !== this.#lock.namespace);
   }
 
-  async #load(): Promise<void> {
-    const cached = this.#context.lockStore.get(keyOfName(this.#lock))?.record;
-    if (this.#minVersion === undefined || (cached && cached.version >= this.#minVersion)) {
-      this.#minVersion = undefined;
-      this.#record = cached;
-      return;
+  /** Adds the waiting Pods of each Job that holds the lock as holders. */
+  async #joinJobs(): Promise<void> {
+    if (!this.#context.jobLocks) return;
+    await this.#known.replace(leaseWithJobToken);
+    for (const hold of jobHolds(this.#record)) {
+      const record = this.#record;
+      if (!record || !this.#jobs.acceptsPods(hold)) continue;
+      const selection = await this.#selector.select(MAX_JOINS, (pod) => mayJoin(record, hold, pod));
+      this.#requeueBy(selection.retryAt);
+      const [first] = selection.arrivals;
+      if (first) await this.#attempt(() => this.#join(record, hold, selection.arrivals), first.pod);
     }
-    // The known record is newer than the cached one. The watch event that ends this lag causes another reconcile.
-    if (cached && this.#record) return;
-    const { name } = this.#lock;
-    const read = unlessNotFound(await this.#cas.api.get(name), `lock ${name}`);
-    this.#record = read && parseRecord(read.body);
-    if (!read && !cached) this.#minVersion = undefined;
+  }
+
+  async #join(before: LockRecord, hold: JobHold, arrivals: readonly Arrival[]): Promise<void> {
+    this.#requeueBy(this.#context.clock.now() + JOB_RECHECK_MS);
+    const job = await readJob(this.#context.requests, hold.job);
+    if (!job) return;
+    const newcomers = await this.#withSessions(
+      arrivals.slice(0, this.#jobs.freePlaces(before, hold, job)),
+    );
+    if (!(await this.#known.replace((record) => this.#jobs.joined(record, job, newcomers)))) return;
+    for (const { pod } of newcomers) this.#selector.queued(pod);
+  }
+
+  /**
+   * A Pod that is only about to be queued or granted must not time out, or `max-wait: 0s` would fail on a free lock. It
+   * is blocked if a whole reconcile of a fresh record has found nothing to write.
+   */
+  async #timeOut(due: readonly WaitingPod[], loaded: LockRecord | undefined): Promise<void> {
+    const record = this.#record;
+    const isBlocked = this.#isDone && record === loaded;
+    const expired = due.filter((pod) => isBlocked || this.#timeouts.isOverdue(pod));
+    const expire = (pod: WaitingPod): Promise<void> => {
+      const holders =
+        record && this.#deps.access.mayInspect(pod, record) ? `, ${holdersText(record)}` : '';
+      return this.#timeouts.expire(pod, lockText(pod) + holders);
+    };
+    await Promise.all(expired.map((pod) => this.#attempt(() => expire(pod), pod)));
   }
 
   /** Removes the Pods whose hold has ended and the dead processes, and grants the lock to the next waiters. */
   async #settle(): Promise<void> {
     await this.#checkNextHolders();
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#update(lease);
+      const record = this.#known.update(lease);
       const settlement = record && this.#settlementOf(record);
       if (!record || !settlement || settlement.action === 'none') return { result: undefined };
       return {
         write: async () => (await writeRecord(this.#cas, record, settlement)).outcome,
         done: (response) => {
-          this.#update(settlement.action === 'delete' ? undefined : (response as Lease));
+          this.#known.update(settlement.action === 'delete' ? undefined : (response as Lease));
           for (const entry of record.holders) this.#reportIfReleased(entry);
         },
       };
@@ -175,10 +237,11 @@ export class LockReconciler {
   #settlementOf(record: LockRecord): Settlement {
     const isRejectedWaiter = (entry: Entry): boolean =>
       record.queue.includes(entry) && this.#ungating.wasRejected(podOfEntry(entry)?.uid ?? '');
+    const kept = this.#jobs.keptEntries(record);
     return settle(
       record,
       (entry) =>
-        this.#ends.reasonFor(entry) !== undefined ||
+        (this.#ends.reasonFor(entry) !== undefined && !kept.includes(entry)) ||
         this.#processes.isDead(entry) ||
         isRejectedWaiter(entry),
     );
@@ -198,7 +261,8 @@ export class LockReconciler {
   }
 
   #reportIfReleased(entry: Entry): void {
-    const [pod, reason] = [podOfEntry(entry), this.#ends.reasonFor(entry)];
+    const pod = podOfEntry(entry);
+    const reason = this.#jobs.hasExpired(entry) ? 'job-idle' : this.#ends.reasonFor(entry);
     if (!pod || !reason || this.#record?.holders.some(({ id }) => id === entry.id)) return;
     const { namespace, name: lock } = this.#lock;
     this.#context.report({ type: 'pod-released', namespace, lock, pod, reason });
@@ -223,8 +287,10 @@ export class LockReconciler {
     // Otherwise anybody who can write a Lease in any namespace could ungate the Pod.
     if (pod.lockNamespace !== namespace) return;
     if (!pod.isGated) return ensureFinalizer(requests, pod);
-    // Older clients grant a paused lock, unless it is a semaphore.
-    if (isLockPaused(record.resized)) return;
+    // Older clients grant a paused lock, unless it is a semaphore. A Job must go on, or the lock never drains.
+    if (isLockPaused(record.resized) && !podOfEntry(entry)?.hasJoined) return;
+    if (this.#context.jobLocks && lacksJobToken(entry)) return;
+    if (!(await this.#timeouts.begin(pod))) return this.#requeueBy(clock.now() + JOB_RECHECK_MS);
     // The entry that created the lock has no token. Like a client, use the version that shows the entry.
     const fence = (entry.fence ?? record.version) * FENCE_SCALE;
     const ungated = await ungate(requests, pod, fence);
@@ -237,17 +303,11 @@ export class LockReconciler {
 
   async #enqueue(): Promise<void> {
     const { arrivals, retryAt } = await this.#selector.next(this.#record);
-    this.#requeueAt = retryAt;
-    const newcomers: Newcomer[] = await Promise.all(
-      arrivals.map(async ({ pod, seen }) => ({
-        pod,
-        seen,
-        session: await this.#deps.sessions.sessionFor(pod),
-      })),
-    );
+    this.#requeueBy(retryAt);
+    const newcomers = await this.#withSessions(arrivals);
     const { api, clock } = this.#cas;
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#update(lease);
+      const record = this.#known.update(lease);
       const added = newcomers
         .filter(({ pod }) => mayEnqueue(record, pod))
         .slice(0, freePlaces(record));
@@ -260,36 +320,29 @@ export class LockReconciler {
             ? api.replace(enqueuedLease(record, added, now))
             : api.create(createdLease(first, now)),
         done: (response) => {
-          this.#update(response as Lease);
+          this.#known.update(response as Lease);
           for (const { pod } of added) this.#selector.queued(pod);
         },
       };
     });
   }
 
-  async #alignPermits(): Promise<void> {
-    await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#update(lease);
-      const aligned = record && alignedLease(record);
-      if (!aligned) return { result: undefined };
-      return {
-        write: () => this.#cas.api.replace(aligned),
-        done: (response) => void this.#update(response as Lease),
-      };
-    });
+  #withSessions(arrivals: readonly Arrival[]): Promise<Newcomer[]> {
+    return Promise.all(
+      arrivals.map(async ({ pod, seen }) => ({
+        pod,
+        seen,
+        session: await this.#deps.sessions.sessionFor(pod),
+      })),
+    );
   }
 
-  /**
-   * Stores the response to a read or write, so that the next reconcile does not go back to an older cached record.
-   *
-   * @param lease - undefined if the lock has no Lease
-   */
-  #update(lease: Lease | undefined): LockRecord | undefined {
-    if (lease === this.#record?.lease) return this.#record;
-    const deletedAfter = this.#record?.version ?? 0n;
-    this.#record = lease && parseRecord(lease);
-    this.#minVersion = this.#record?.version ?? deletedAfter + 1n;
-    return this.#record;
+  #requeueBy(at: number): void {
+    this.#requeueAt = Math.min(this.#requeueAt, at);
+  }
+
+  get #record(): LockRecord | undefined {
+    return this.#known.record;
   }
 }
 

@@ -5,19 +5,19 @@ import type { LocatedProblem } from '../../../diagnosis/pod-locks/problems.ts';
 import { standbyHint } from '../../../diagnosis/pod-locks/rollout.ts';
 import { remedyText } from '../../../diagnosis/problem.ts';
 import type { Notice } from '../../../kube/kubernetes-events.ts';
-import type { Entry } from '../../../protocol/entry.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import {
   isWaiting,
   type LockingPod,
   type WaitingPod,
 } from '../../../protocol/pod-lock/locking-pod.ts';
-import { podText } from '../../../protocol/pod-lock/pod-text.ts';
+import { hasJobOptions } from '../../../protocol/pod-lock/request.ts';
 import type { PodLockState } from '../../../protocol/pod-lock/states.ts';
 import { pause } from '../../../util/clock.ts';
 import { podLockOverview } from '../../cache/pod-lock-overview.ts';
 import { isWatched, type Context } from '../../context.ts';
 import type { LockAccess } from './lock-access.ts';
+import { holdersText, lockText } from './wait-text.ts';
 
 const SCAN_INTERVAL_MS = 2_000;
 /** Limits the Events to 30 per second, given `SCAN_INTERVAL_MS`. That is below the rate limit of `EventWriter`. */
@@ -30,7 +30,8 @@ const REFRESH_MS = 3_000_000;
  */
 const UPDATED_PODS = 8;
 const UPDATE_MS = 10_000;
-const MAX_NAMED_HOLDERS = 3;
+const JOB_LOCKS_DISABLED =
+  'the operator ignores leasehold.dev/scope and leasehold.dev/max-wait, so each Pod queues by itself and without a limit. To fix: set the chart value operator.jobLocks to true';
 
 interface PodNotice {
   readonly pod: LockingPod;
@@ -89,8 +90,12 @@ export class PodEvents {
       confirmationKey(problem),
     );
     for (const found of confirmed) yield* this.#warnings(found);
+    for (const pod of this.#context.jobLocks ? [] : lockingPods.requesting()) {
+      if (pod.end !== undefined || !pod.request || !hasJobOptions(pod.request)) continue;
+      yield { pod, notice: warning('JobLocksDisabled', JOB_LOCKS_DISABLED), updateMs: REFRESH_MS };
+    }
     for (const lock of locks) {
-      const holders = holdersText(lock);
+      const holders = lock.record ? holdersText(lock.record) : '';
       for (const [position, pod] of lock.waiting.entries()) {
         const notice = this.#whyWaiting(pod, lock, holders);
         if (notice)
@@ -125,17 +130,12 @@ export class PodEvents {
     if (next) yield about(next, cause);
   }
 
-  /** Whether the Pod's Events may name other users of the lock. A Pod gets an entry only after a review. */
   #hasAccess(pod: LockingPod, { record }: PodLockState): boolean {
-    if (!isWaiting(pod)) return true;
-    const verdict = this.#access.lastVerdict(pod);
-    if (verdict !== undefined) return verdict === 'allowed';
-    return record?.queue.some((entry) => podOfEntry(entry)?.uid === pod.uid) ?? false;
+    return !isWaiting(pod) || this.#access.mayInspect(pod, record);
   }
 
   #whyWaiting(pod: WaitingPod, lock: PodLockState, holders: string): Notice | undefined {
-    const isElsewhere = lock.namespace !== pod.namespace;
-    const name = `lock ${lock.name}${isElsewhere ? ` in namespace ${lock.namespace}` : ''}`;
+    const name = lockText(pod, lock);
     if (!isWatched(this.#context, lock.namespace)) {
       const message = `cannot use ${name}, because the operator does not watch that namespace. To fix: add it to the operator's namespaces`;
       return warning('LockForbidden', message);
@@ -170,20 +170,4 @@ function waiting(what: string): Notice {
 
 function warning(reason: string, message: string): Notice {
   return { type: 'Warning', reason, message };
-}
-
-function holdersText({ record, namespace }: PodLockState): string {
-  const holders = record?.holders ?? [];
-  if (holders.length === 0) {
-    return record?.resized?.limit === 0
-      ? 'which was resized to 0 permits'
-      : 'which is free, but the operator has not granted it to the next waiter yet';
-  }
-  const nameOf = (entry: Entry): string => {
-    const pod = podOfEntry(entry);
-    return pod ? podText(pod, namespace) : `session ${entry.session}`;
-  };
-  const named = holders.slice(0, MAX_NAMED_HOLDERS).map(nameOf).join(', ');
-  const others = holders.length - MAX_NAMED_HOLDERS;
-  return `held by ${named}${others > 0 ? ` and ${String(others)} more` : ''}`;
 }

@@ -19,6 +19,11 @@ interface SelectorDeps {
   readonly ungating: UngateCheck;
 }
 
+export interface Selection {
+  readonly arrivals: readonly Arrival[];
+  readonly retryAt: number;
+}
+
 /** Selects the gated Pods that join the queue of one lock next. It skips Pods that could not start. */
 export class PodSelector {
   readonly #context: Context;
@@ -37,16 +42,27 @@ export class PodSelector {
    * Returns the oldest gated Pods that have no entry, as many as the record has room for. `retryAt` is when to check the
    * skipped Pods again; Infinity for never.
    */
-  async next(record: LockRecord | undefined): Promise<{ arrivals: Arrival[]; retryAt: number }> {
+  next(record: LockRecord | undefined): Promise<Selection> {
+    return this.select(
+      freePlaces(record),
+      (pod, selected) =>
+        mayEnqueue(record, pod) && !selected.some((other) => shareEntry(pod, other.pod)),
+    );
+  }
+
+  /** Like {@link next}, for any number of places and any filter. */
+  async select(
+    places: number,
+    isEligible: (pod: WaitingPod, selected: readonly Arrival[]) => boolean,
+  ): Promise<Selection> {
     const now = this.#context.clock.now();
     for (const [uid, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(uid);
     const arrivals: Arrival[] = [];
-    const places = freePlaces(record);
     let retryAt = Infinity;
     for (const arrival of this.#deps.waiting.of(this.#lock)) {
       if (arrivals.length === places) break;
       const { pod } = arrival;
-      if (!mayEnqueue(record, pod) || this.#isInOtherLock(pod)) continue;
+      if (!isEligible(pod, arrivals) || this.#isInOtherLock(pod)) continue;
       // The cache keeps the Pods of a deleted namespace for ever.
       if (this.#context.lockingPods.isForbidden(pod.namespace)) continue;
       const skippedUntil = this.#backoffs.get(pod.uid) ?? (await this.#deniedUntil(pod));
@@ -75,4 +91,9 @@ export class PodSelector {
       .locksOfPod(uid)
       .some((lock) => lock.namespace === namespace && lock.name !== name);
   }
+}
+
+/** One Pod waits in the queue for its whole Job. */
+function shareEntry(a: WaitingPod, b: WaitingPod): boolean {
+  return a.request.scope === 'job' && a.ownerJob?.uid === b.ownerJob?.uid;
 }

@@ -1,0 +1,36 @@
+import type { Entry } from '../../../protocol/entry.ts';
+import { isLockPaused } from '../../../protocol/permits.ts';
+import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
+import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import { jobText, podText } from '../../../protocol/pod-lock/pod-text.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
+
+const MAX_NAMED_HOLDERS = 3;
+
+/** Names a lock for the user of a Pod. By default, it is the lock that the Pod requests. */
+export function lockText(
+  pod: WaitingPod,
+  { name, namespace } = { name: pod.request.name.original, namespace: pod.request.namespace },
+): string {
+  return `lock ${name}${namespace === pod.namespace ? '' : ` in namespace ${namespace}`}`;
+}
+
+/** The clause that follows the name of a lock, and says who holds it. */
+export function holdersText({ holders, resized, lease }: LockRecord): string {
+  if (holders.length === 0) {
+    return isLockPaused(resized)
+      ? 'which was resized to 0 permits'
+      : 'which is free, but the operator has not granted it to the next waiter yet';
+  }
+  const { namespace = '' } = lease.metadata;
+  const nameOf = (entry: Entry): string => {
+    const pod = podOfEntry(entry);
+    if (!pod) return `session ${entry.session}`;
+    return pod.job
+      ? jobText({ ...pod.job, namespace: pod.namespace }, namespace)
+      : podText(pod, namespace);
+  };
+  const names = [...new Set(holders.map(nameOf))];
+  const others = names.length - MAX_NAMED_HOLDERS;
+  return `held by ${names.slice(0, MAX_NAMED_HOLDERS).join(', ')}${others > 0 ? ` and ${String(others)} more` : ''}`;
+}

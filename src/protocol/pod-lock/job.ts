@@ -1,0 +1,72 @@
+import { list, objectAt, text, type Json } from '../../util/lenient-json.ts';
+
+/** The condition of a Job with `max-wait` that got its lock. Such a Job never times out. */
+export const ACQUIRED_CONDITION = 'leasehold.dev/LockAcquired';
+/** The reason of the condition `FailureTarget` of a Job that has waited for `max-wait`. */
+export const TIMEOUT_REASON = 'LockWaitTimeout';
+
+/** With one of these conditions, the Job controller creates no further Pod. */
+const FINAL_CONDITIONS = ['Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget'];
+
+/** The controller of an object, in the object's namespace. */
+export interface OwnerRef {
+  readonly name: string;
+  readonly uid: string;
+}
+
+/** The fields of a Job that matter for its lock. */
+export interface LockingJob extends OwnerRef {
+  readonly namespace: string;
+  readonly resourceVersion: string;
+  readonly parallelism: number;
+  readonly conditions: readonly Json[];
+  /** False if the Job is finishing, finished, suspended or being deleted. */
+  readonly isActive: boolean;
+  readonly hasBegun: boolean;
+  /** The CronJob that has scheduled this Job. Undefined for a manual run. */
+  readonly cronJob: OwnerRef | undefined;
+}
+
+export function lockingJob(job: unknown): LockingJob {
+  const metadata = objectAt(job, 'metadata');
+  const spec = objectAt(job, 'spec');
+  const status = objectAt(job, 'status');
+  const annotations = objectAt(metadata, 'annotations');
+  const conditions = list(status.conditions);
+  const has = (type: string): boolean =>
+    conditions.some((one) => one.type === type && one.status === 'True');
+  const isScheduled =
+    'batch.kubernetes.io/cronjob-scheduled-timestamp' in annotations &&
+    annotations['cronjob.kubernetes.io/instantiate'] !== 'manual';
+  return {
+    namespace: text(metadata.namespace),
+    name: text(metadata.name),
+    uid: text(metadata.uid),
+    resourceVersion: text(metadata.resourceVersion),
+    parallelism: typeof spec.parallelism === 'number' ? spec.parallelism : 1,
+    conditions,
+    isActive:
+      !FINAL_CONDITIONS.some(has) &&
+      spec.suspend !== true &&
+      text(metadata.deletionTimestamp) === '',
+    hasBegun: has(ACQUIRED_CONDITION) || Number(status.succeeded) > 0,
+    cronJob: isScheduled ? controllerOf(metadata, 'CronJob') : undefined,
+  };
+}
+
+export function controllerOf(metadata: Json, kind: 'Job' | 'CronJob'): OwnerRef | undefined {
+  const owner = list(metadata.ownerReferences).find(
+    (one) => one.controller === true && one.apiVersion === 'batch/v1' && one.kind === kind,
+  );
+  return owner && parseOwner(formatOwner({ name: text(owner.name), uid: text(owner.uid) }));
+}
+
+export function formatOwner({ name, uid }: OwnerRef): string {
+  return `${name}/${uid}`;
+}
+
+/** The API server does not validate an owner's name and uid, and they end up in lock entries and request paths. */
+export function parseOwner(value = ''): OwnerRef | undefined {
+  const [, name, uid] = /^([a-z0-9][a-z0-9.-]{0,252})\/([a-z0-9-]{1,64})$/.exec(value) ?? [];
+  return name && uid ? { name, uid } : undefined;
+}

@@ -1,0 +1,210 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { noResponse } from '../../../src/kube/outcome.ts';
+import { podLockNotices } from '../../../src/operator/events/pod-lock-notices.ts';
+import { SkippedRuns } from '../../../src/operator/metrics/skipped-runs.ts';
+import { intercept, type TestOperator } from '../unit/operator-world.ts';
+import { JobLockWorld, refused, SCOPE } from './job-lock-world.ts';
+
+const ACQUIRED = 'leasehold.dev/LockAcquired';
+const NO_WAIT = { 'max-wait': '0s' };
+const SKIP = { ...NO_WAIT, 'on-timeout': 'skip' };
+const ownerReferences = [
+  { apiVersion: 'batch/v1', kind: 'CronJob', name: 'backup', uid: 'uid', controller: true },
+];
+const SCHEDULED = {
+  ownerReferences,
+  annotations: { 'batch.kubernetes.io/cronjob-scheduled-timestamp': 'now' },
+};
+const MANUAL = { ownerReferences, annotations: { 'cronjob.kubernetes.io/instantiate': 'manual' } };
+
+let world: JobLockWorld;
+let operator: TestOperator;
+
+beforeEach(async () => {
+  world = new JobLockWorld();
+  operator = await world.operate();
+});
+
+async function submit(options: Record<string, string>, metadata = {}, name = 'job') {
+  const job = world.job(name, options, {}, metadata);
+  await world.podsOfJobs(`${name}-1`);
+  return job;
+}
+
+/** Delays the operator's writes to Jobs. The returned function delivers them. */
+function delayJobWrites() {
+  const { promise, resolve } = Promise.withResolvers<undefined>();
+  intercept(operator.requests, ({ method, path }, send) =>
+    method !== 'GET' && path.includes('/jobs/') ? promise.then(send) : send(),
+  );
+  return () => {
+    resolve(undefined);
+    return world.time.advance(10_000);
+  };
+}
+
+describe('a Job with max-wait', () => {
+  test('fails after that time with its lock and holder, even if the operator restarts', async () => {
+    await submit(SCOPE, {}, 'migrate');
+    const job = await submit({ 'max-wait': '10m' });
+    await world.time.advance(300_000);
+    operator.stop();
+    await world.operate();
+    await world.time.advance(299_000);
+    expect(job.status.conditions).toEqual([]);
+    await world.time.advance(3_000);
+    const message = expect.stringMatching(
+      /10 ?m.*waiting for lock database, held by Job migrate$/,
+    ) as unknown;
+    expect(job.status.conditions).toMatchObject([
+      { type: 'FailureTarget', reason: 'LockWaitTimeout', message },
+    ]);
+  });
+
+  test('of 0s gets a free permit, however many Jobs arrive together', async () => {
+    operator.stop();
+    const names = Array.from({ length: 30 }, (_, index) => `job${String(index)}`);
+    for (const name of names) await submit({ ...SCOPE, ...NO_WAIT, permits: '15' }, {}, name);
+    await world.operate();
+    expect(names.map((name) => world.conditionsOf(name).join())).toEqual(
+      names.map((_, index) => (index < 15 ? ACQUIRED : 'FailureTarget')),
+    );
+  });
+
+  test('of 0s gets the lock of a Job that has just finished', async () => {
+    await submit(SCOPE, {}, 'migrate');
+    await world.runAndFail('migrate-1');
+    world.finish('migrate', 'Failed');
+    await submit(NO_WAIT);
+    expect(world.ungated()).toEqual(['job-1']);
+  });
+
+  test('times out in a paused lock', async () => {
+    await world.resizeTo('database', 0);
+    await submit(NO_WAIT);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
+  test('times out 30 s late if the operator cannot queue it', async () => {
+    intercept(operator.requests, ({ method }, send) =>
+      method === 'POST' ? Promise.resolve(refused(403, 'Forbidden')) : send(),
+    );
+    await submit(NO_WAIT);
+    await world.time.advance(25_000);
+    expect(world.conditionsOf('job')).toEqual([]);
+    await world.time.advance(10_000);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
+  test('does not learn the holder of a lock that it may not use', async () => {
+    await world.gated('holder');
+    await world.request({
+      method: 'POST',
+      path: '/api/v1/namespaces',
+      body: { metadata: { name: 'team' } },
+    });
+    intercept(operator.requests, ({ path }, send) =>
+      path.endsWith('/subjectaccessreviews') ? Promise.resolve(refused(403, 'Forbidden')) : send(),
+    );
+    const job = await submit({ ...NO_WAIT, 'lock-namespace': 'default' }, { namespace: 'team' });
+    expect(job.status.conditions[0]?.message).toMatch(/lock database in namespace default$/);
+  });
+
+  test('never times out once it has begun, even if its retry queues', async () => {
+    await submit(NO_WAIT);
+    await world.gated('next');
+    await world.terminate('job-1');
+    await world.podsOfJobs('job-2');
+    await world.time.advance(60_000);
+    expect(world.conditionsOf('job')).toEqual([ACQUIRED]);
+  });
+
+  test('never times out if an operator without Job locks has started it', async () => {
+    operator.stop();
+    const plain = world.leader({ podLocks: true });
+    await submit(NO_WAIT);
+    await world.podsOfJobs('job-2');
+    plain.stop();
+    await world.operate();
+    await world.time.advance(60_000);
+    expect(world.conditionsOf('job')).toEqual([]);
+  });
+});
+
+describe.each([
+  ['failure', {}],
+  ['skip', SCHEDULED],
+])('a %s that races with the grant', (_, metadata) => {
+  beforeEach(() => world.gated('holder'));
+
+  test('keeps the Pod gated if it comes first', async () => {
+    await submit(SKIP, metadata);
+    await world.remove('holder');
+    await world.time.advance(10_000);
+    expect(world.entries()).toEqual(['job-1']);
+    expect(world.ungated()).toEqual([]);
+  });
+
+  test('has no effect if it comes second', async () => {
+    const deliver = delayJobWrites();
+    await submit(SKIP, metadata);
+    await world.runAndFail('holder');
+    await world.operate();
+    await deliver();
+    expect(world.ungated()).toEqual(['job-1']);
+    expect(world.conditionsOf('job')).toEqual([ACQUIRED]);
+  });
+});
+
+describe('on-timeout: skip', () => {
+  beforeEach(() => world.gated('holder'));
+
+  test.each([
+    ['arrives', false],
+    ['is lost', true],
+  ])('deletes a scheduled Job and reports it once if the response %s', async (_, isLost) => {
+    intercept(operator.requests, async ({ method }, send) => {
+      const response = await send();
+      return isLost && method === 'DELETE' ? noResponse(new Error('reset')) : response;
+    });
+    await submit(SKIP, SCHEDULED);
+    await world.time.advance(60_000);
+    expect(world.jobs.size).toBe(0);
+    expect(
+      operator.reports
+        .flatMap(podLockNotices)
+        .filter(({ notice }) => notice.reason === 'RunSkipped'),
+    ).toMatchObject([
+      { subject: { apiVersion: 'batch/v1', kind: 'CronJob', name: 'backup', uid: 'uid' } },
+    ]);
+  });
+
+  test.each([
+    ['a manual run', MANUAL],
+    ['a Job without a CronJob', {}],
+  ])('fails %s', async (_, metadata) => {
+    await submit(SKIP, metadata);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
+  test.each([
+    ['runs', () => world.remove('holder').then(() => submit(SKIP, SCHEDULED))],
+    ['is silent for four intervals', () => world.time.advance(200_000)],
+  ])('counts consecutive skips until the CronJob %s', async (_, endStreak) => {
+    const skipped = new SkippedRuns(operator.host);
+    const samples = () => {
+      for (const report of operator.reports.splice(0)) {
+        if (report.type === 'job-began' || report.type === 'job-timed-out') skipped.report(report);
+      }
+      return [...skipped.samples()];
+    };
+    for (const count of [1, 2, 3]) {
+      await submit(SKIP, SCHEDULED);
+      expect(samples()).toEqual([[{ cronjob_namespace: 'default', cronjob: 'backup' }, count]]);
+      await world.remove('job-1');
+      await world.time.advance(60_000);
+    }
+    await endStreak();
+    expect(samples()).toEqual([]);
+  });
+});
