@@ -21,6 +21,8 @@ export interface PodLockView {
   readonly until: 'end' | 'ready';
   /** If set, the hold already ends when this container has exited. */
   readonly untilExited?: string;
+  /** If set, this Job keeps the lock after the Pod has ended, until it has finished. */
+  readonly job?: string;
   readonly atMostSeconds: number | null;
   /** For a holder with `atMostSeconds`: the seconds until its hold ends. */
   readonly remainingSeconds: number | null;
@@ -154,9 +156,10 @@ export class PodLocks {
   }
 
   waiterView(pod: WaitingPod): PodWaiterView {
-    const { request, createdAt } = pod;
+    const { request, createdAt, namespace, name, ownerJob } = pod;
+    const job = request.scope && ownerJob;
     return {
-      podLock: podLockView({ ...pod, ...request, namespace: pod.namespace, name: pod.name }, pod),
+      podLock: podLockView({ ...pod, ...request, namespace, name, ...(job && { job }) }, pod),
       mode: request.mode,
       permits: request.of === undefined ? null : 1,
       statedPermits: request.of ?? null,
@@ -237,6 +240,7 @@ export function podLockView(owner: EntryPod, pod?: LockingPod): PodLockView {
     uid: owner.uid,
     until: owner.untilReady ? 'ready' : 'end',
     ...(owner.untilExited !== undefined && { untilExited: owner.untilExited }),
+    ...(owner.job && { job: owner.job.name }),
     atMostSeconds: owner.atMostSeconds ?? null,
     remainingSeconds: null,
     status: pod ? statusOf(pod) : null,

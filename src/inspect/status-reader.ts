@@ -284,7 +284,10 @@ function entryOf(view: EntryView): StatusEntry {
 
 function withPodLock(entry: StatusEntry, podLock: EntryView['podLock']): StatusEntry {
   if (!podLock) return entry;
-  const { namespace, name, until, untilExited, atMostSeconds } = podLock;
+  const { namespace, name, until, untilExited, atMostSeconds, job } = podLock;
   const container = untilExited === undefined ? {} : { untilExited };
-  return { ...entry, podLock: { namespace, name, until, ...container, atMostSeconds } };
+  return {
+    ...entry,
+    podLock: { namespace, name, until, ...container, ...(job && { job }), atMostSeconds },
+  };
 }

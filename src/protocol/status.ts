@@ -78,6 +78,8 @@ export interface StatusEntry {
     readonly until: 'end' | 'ready';
     /** If set, the hold already ends when this container has exited. */
     readonly untilExited?: string;
+    /** If set, this Job keeps the lock after the Pod has ended, until it has finished. */
+    readonly job?: string;
     readonly atMostSeconds: number | null;
   };
 }

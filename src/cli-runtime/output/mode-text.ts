@@ -26,7 +26,8 @@ export function ownerText(
 }
 
 /** Says how long a Pod holds its lock. */
-export function podHoldText({ until, untilExited, atMostSeconds }: PodLockView): string {
+export function podHoldText({ until, untilExited, atMostSeconds, job }: PodLockView): string {
+  if (job !== undefined) return 'until its Job ends';
   const event = until === 'ready' ? 'it is ready' : untilExited && `container ${untilExited} exits`;
   if (atMostSeconds === null) return `until ${event ?? 'it ends'}`;
   return `${event ? `until ${event}, ` : ''}at most ${durationText(atMostSeconds)}`;

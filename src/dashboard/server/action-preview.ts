@@ -98,6 +98,13 @@ async function previewTakeFromPod(
   const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
   const pod = read.kind === 'done' ? lockingPod(read.body) : undefined;
   const facts = [['holder', name] as const];
+  if (holder.job !== undefined && !mayBeCopied(holder, lock)) {
+    const said = [
+      `Job ${holder.job} holds the lock across its Pods. The next holder may find its work unfinished, or run concurrently with ${name}.`,
+      'Delete the Job instead: the operator releases the lock when its Pods have ended.',
+    ];
+    return { facts, said, risk: UNSAFE };
+  }
   if (isMissing(read) || (pod && pod.uid !== holder.uid)) {
     const text = `${name} is gone. If it was deleted by force, its containers may still run.`;
     return { facts, said: [], risk: { tone: 'quiet', text } };

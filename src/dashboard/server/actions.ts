@@ -126,6 +126,8 @@ function lockActions(view: LockView): Action[] {
   const processes = holders.filter(({ podLock }) => !podLock);
   const lockingPods = holders
     .flatMap(({ podLock }) => podLock ?? [])
+    // A Job would keep the lock for the replacement of its Pod.
+    .filter(({ job }) => job === undefined)
     .filter((pod) => pod.status !== 'Terminating' && !mayBeCopied(pod, view));
   return [
     ...(processes.length > 0 ? [actionOn('ask', view)] : []),

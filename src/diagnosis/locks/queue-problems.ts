@@ -1,6 +1,7 @@
 import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { holderDeletion } from '../pod-locks/remedies.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
 import { revokeSession, stopProcess } from '../remedies.ts';
@@ -104,19 +105,18 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
   const who = ownerName(holder, lock);
   const pod = podOfEntry(holder);
   if (pod) {
-    const target = ['pod', pod.name, '-n', pod.namespace];
     // The entry may have been restored from another namespace's backup. Its Pod then works under another lock.
     return pod.namespace === lock.namespace
       ? [
           {
-            text: `if ${who} should have finished by now, delete that Pod`,
-            command: ['kubectl', 'delete', ...target],
+            text: `if ${who} should have finished by now, delete ${pod.job ? 'its Job' : 'that Pod'}`,
+            command: holderDeletion(pod),
           },
         ]
       : [
           {
             text: `check that ${who} really uses this lock in namespace ${lock.namespace}, and whether the Pod should have finished by now`,
-            command: ['kubectl', 'describe', ...target],
+            command: ['kubectl', 'describe', 'pod', pod.name, '-n', pod.namespace],
           },
         ];
   }

@@ -6,7 +6,7 @@ import { LOCK_LABEL, UNTIL_ANNOTATION } from '../../protocol/pod-lock/request.ts
 import { spanText } from '../../util/duration.ts';
 import { holdsText, isAwaited, type Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem, type PodLockProblemKind } from './kinds.ts';
-import { deletion, notProcessed, passLockOn, replacePod, showEvents } from './remedies.ts';
+import { holderDeletion, notProcessed, passLockOn, replacePod, showEvents } from './remedies.ts';
 
 /** A holder normally starts and becomes ready within this time, including the image pull. */
 const STARTUP_MS = 300_000;
@@ -50,8 +50,8 @@ function stillGated(holder: Holder): PodLockProblem | undefined {
   // The pause is reported as a problem of its own.
   if (isLockPaused(lock.record?.resized)) return undefined;
   const skip = {
-    text: 'if the operator keeps failing to ungate this Pod, but not others, delete the Pod to free the lock',
-    command: deletion(pod),
+    text: `if the operator keeps failing to ungate this Pod, but not others, delete the ${holder.options.job ? 'Job' : 'Pod'} to free the lock`,
+    command: holderDeletion(holder.options),
   };
   return notProcessed(pod, `${holdsText(holder)}, but is still gated`, skip);
 }
@@ -140,7 +140,9 @@ function stoppedContainer(holder: Holder, now: number): PodLockProblem | undefin
     );
   }
   const symptom = `its container ${down.name} has exited, and only ${running.join(', ')} still ${running.length === 1 ? 'runs' : 'run'}`;
-  const fix = `if ${down.name} is the main container, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template; otherwise put the main container's name there. Then delete this Pod. If it belongs to a Job, delete the Job instead, so that the work is not repeated`;
+  const fix = holder.options.job
+    ? 'make the containers that keep running native sidecars, so that the Job can finish'
+    : `if ${down.name} is the main container, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template; otherwise put the main container's name there. Then delete this Pod. If it belongs to a Job, delete the Job instead, so that the work is not repeated`;
   return deletable('holder-not-working', holder, symptom, fix);
 }
 
@@ -171,10 +173,11 @@ function deletable(
   symptom: string,
   fix: string,
 ): PodLockProblem {
-  const { pod } = holder;
+  const { pod, options } = holder;
+  const text = options.job ? `${fix}. The Job keeps the lock if you delete only its Pod` : fix;
   return podProblem(kind, pod, {
     cause: `${holdsText(holder)}, but ${symptom}`,
-    remedy: [{ text: fix }, showEvents(pod), passLockOn(pod)],
-    isFixedByDeletion: true,
+    remedy: [{ text }, showEvents(pod), passLockOn(options)],
+    isFixedByDeletion: !options.job,
   });
 }

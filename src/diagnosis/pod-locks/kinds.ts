@@ -41,6 +41,12 @@ const KINDS = {
     needsConfirmation: true,
   },
   'holder-copied': { severity: 'bad', reason: 'HolderCopied', label: 'copied' },
+  'job-idle': {
+    severity: 'warning',
+    reason: 'JobWithoutPod',
+    label: 'Job idle',
+    needsConfirmation: true,
+  },
   'permits-disagree': { severity: 'warning', reason: 'PermitsDisagree', label: 'disagreement' },
   'waits-for-itself': { severity: 'bad', reason: 'WaitsForOwnLock', label: 'deadlock' },
   'other-gate': { severity: 'warning', reason: 'WaitingForOtherGate', label: 'other gate' },

@@ -1,4 +1,5 @@
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { jobHolds, type JobHold } from '../../protocol/pod-lock/job-hold.ts';
 import {
   isCopied,
   podLockStates,
@@ -14,6 +15,7 @@ import {
 } from './holder-end.ts';
 import { idleHolder } from './holder-work.ts';
 import type { Holder } from './holder.ts';
+import { idleJob, isIdle } from './jobs.ts';
 import type { PodLockProblem } from './kinds.ts';
 import { rolloutDeadlock } from './rollout.ts';
 import { lostLocks, requestProblem } from './unlocked.ts';
@@ -52,6 +54,7 @@ export function diagnosePodLocks(facts: PodLockFacts, now: number): PodLockDiagn
     const found = [
       ...lostLocks(lock, now),
       ...holderProblems(lock, now),
+      ...idleHolds(lock).flatMap((hold) => idleJob(lock, hold, now) ?? []),
       ...waiterProblems(lock, now),
     ];
     for (const problem of found) problems.push({ lock, problem });
@@ -77,12 +80,17 @@ export function unreleasedHolders(locks: readonly PodLockState[]): LocatedProble
   );
 }
 
+function idleHolds(lock: PodLockState): JobHold[] {
+  return jobHolds(lock.record).filter((hold) => isIdle(lock, hold));
+}
+
 function holderProblems(lock: PodLockState, now: number): PodLockProblem[] {
   const holders: Holder[] = [];
   const problems: (PodLockProblem | undefined)[] = [];
+  const idle = idleHolds(lock).flatMap(({ entries }) => entries);
   for (const entry of lock.record?.holders ?? []) {
     const options = podOfEntry(entry);
-    if (!options) continue;
+    if (!options || idle.includes(entry)) continue;
     const pod = lock.findPod(options.uid);
     const held = { lock, entry, options };
     if (isCopied(options, pod, lock.namespace)) problems.push(copiedHolder(held));

@@ -1,3 +1,4 @@
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { Command, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
 
@@ -8,6 +9,12 @@ export function deletion({ namespace, name }: ProblemPod): Command {
   return ['kubectl', 'delete', 'pod', name, '-n', namespace];
 }
 
+/** The deletion that ends a hold. With `scope: job`, the replacement of a deleted Pod would keep the lock. */
+export function holderDeletion(holder: EntryPod): Command {
+  const { job, namespace } = holder;
+  return job ? ['kubectl', 'delete', 'job', job.name, '-n', namespace] : deletion(holder);
+}
+
 export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
   return {
     text: "to see the Pod's Events",
@@ -15,8 +22,8 @@ export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
   };
 }
 
-export function passLockOn(pod: ProblemPod): RemedyStep {
-  return { text: 'to free the lock for the next waiter', command: deletion(pod) };
+export function passLockOn(holder: EntryPod): RemedyStep {
+  return { text: 'to free the lock for the next waiter', command: holderDeletion(holder) };
 }
 
 export function replacePod(pod: ProblemPod): RemedyStep {

@@ -30,14 +30,14 @@ describe('the docs', () => {
   it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
-    // In these files, every PascalCase string literal with at least two words is an Event reason.
+    // In these files, every PascalCase string literal with at least two words is an Event reason or a kind.
     const files = [
       'operator/events/pod-lock-notices',
       'operator/controllers/pod-locks/pod-events',
       'diagnosis/pod-locks/kinds',
     ];
     const ofPodLocks = files.flatMap((file) => [
-      ...readPage(`src/${file}.ts`).matchAll(/'((?:[A-Z][a-z]+){2,})'/g),
+      ...readPage(`src/${file}.ts`).matchAll(/'(?!CronJob')((?:[A-Z][a-z]+){2,})'/g),
     ]);
     const documented = [
       ...rows('docs/operations/operator.md', 'reason').map(([, cell]) => cell),

@@ -209,6 +209,29 @@ describe('doctor', () => {
       snapshotOf(restored, [production, next]),
       'leasehold release db --force --attempt h-1 -n ns',
     ],
+    'job-idle': [
+      snapshotOf(
+        record(
+          gated('holder', {
+            metadata: {
+              annotations: { 'leasehold.dev/scope': 'job' },
+              ownerReferences: [
+                {
+                  apiVersion: 'batch/v1',
+                  kind: 'Job',
+                  name: 'migrate',
+                  uid: '1',
+                  controller: true,
+                },
+              ],
+            },
+          }),
+          [],
+        ),
+        [],
+      ),
+      'kubectl delete job migrate -n ns',
+    ],
     'other-gate': [
       snapshotOf(
         [],

@@ -1,0 +1,67 @@
+import { beforeEach, expect, test } from 'vitest';
+import type { PodLockProblem } from '../../../src/diagnosis/pod-locks/kinds.ts';
+import type { TestOperator } from '../unit/operator-world.ts';
+import { JobLockWorld } from './job-lock-world.ts';
+import { noticesAbout } from './pod-lock-world.ts';
+
+let world: JobLockWorld;
+let operator: TestOperator;
+
+beforeEach(async () => {
+  world = new JobLockWorld();
+  operator = await world.operate();
+  world.job('job');
+  await world.podsOfJobs('job-1');
+  await world.gated('next');
+});
+
+/** Runs the last command of the remedy, and acts as the garbage collector. */
+async function deleteJob({ remedy }: PodLockProblem): Promise<void> {
+  expect(remedy.at(-1)?.command?.join(' ')).toBe('kubectl delete job job -n default');
+  world.jobs.delete('job');
+  await world.remove('job-1');
+  await world.time.advance(3_000);
+}
+
+test('a Job without a Pod is reported to its waiter, and its deletion frees the lock', async () => {
+  await world.runAndFail('job-1');
+  expect(world.problems()).toEqual([]);
+  const problem = await world.expectProblem('job-idle');
+  expect(noticesAbout(operator, 'next').join()).toContain(
+    'JobWithoutPod: Job job holds lock database',
+  );
+  await deleteJob(problem);
+  await world.expectSolved('next');
+});
+
+test('a Job without a Pod is no longer reported once its retry runs', async () => {
+  await world.runAndFail('job-1');
+  await world.expectProblem('job-idle', 600_000);
+  await world.podsOfJobs('job-2');
+  await world.expectSolved('job-2');
+});
+
+test('the remedy for a Pod that does not start deletes its Job', async () => {
+  const problem = await world.expectProblem('holder-not-ready', 310_000);
+  expect(problem.isFixedByDeletion).toBe(false);
+  await deleteJob(problem);
+  await world.expectSolved('next');
+});
+
+test('a retry that stays gated is blamed on the operator', async () => {
+  operator.stop();
+  await world.runAndFail('job-1');
+  await world.podsOfJobs('job-2');
+  expect(await world.expectProblem('not-processed')).toMatchObject({ pod: { name: 'job-2' } });
+  await world.operate();
+  await world.expectSolved('job-2');
+});
+
+test('a hold that outlasts its limit is blamed on the operator', async () => {
+  operator.stop();
+  await world.runAndFail('job-1');
+  world.finish('job', 'Failed');
+  await world.expectProblem('not-processed', 700_000);
+  await world.operate();
+  await world.expectSolved('next');
+});
