@@ -4,6 +4,7 @@ import { doubt } from './doubt.ts';
 import { elections } from './elections.ts';
 import { fencing } from './fencing.ts';
 import { groups } from './groups.ts';
+import { jobLocks } from './job-locks.ts';
 import { lockServers } from './lock-servers.ts';
 import { locks } from './locks.ts';
 import { modes } from './modes.ts';
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   state,
   groups,
   podLocks,
+  jobLocks,
   repair,
   lockServers,
 ].flatMap((rules) => Object.entries(rules).map(([name, mutant]) => ({ name, ...mutant })));
