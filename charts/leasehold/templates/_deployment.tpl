@@ -170,6 +170,9 @@ spec:
 {{- if .Values.operator.podLocks }}
 {{- $args = append $args "--pod-locks" }}
 {{- end }}
+{{- if .Values.operator.jobLocks }}
+{{- $args = append $args "--job-locks" }}
+{{- end }}
 {{- range .Values.operator.holderPatterns }}
 {{- $args = append $args (printf "--holder-pattern=%s" .) }}
 {{- end }}

@@ -228,6 +228,15 @@ override another tag or repository.
   resources: [leases]
   verbs: [create]
 {{- end }}
+{{- if .Values.operator.jobLocks }}
+# Job locks: checks whether a Job has finished, and fails or skips a Job after its max-wait.
+- apiGroups: [batch]
+  resources: [jobs]
+  verbs: [get, delete]
+- apiGroups: [batch]
+  resources: [jobs/status]
+  verbs: [patch]
+{{- end }}
 - apiGroups: ['']
   resources: [events]
   verbs: [create, patch]

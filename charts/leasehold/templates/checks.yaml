@@ -2,6 +2,9 @@
 {{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off" .Capabilities.KubeVersion.Version) }}
 {{- end }}
+{{- if and .Values.operator.enabled .Values.operator.jobLocks (not .Values.operator.podLocks) }}
+{{- fail "operator.jobLocks needs Pod locks: set operator.podLocks=true, or operator.jobLocks=false" }}
+{{- end }}
 {{- if and (include "leasehold.injectsSidecar" .) (semverCompare "<1.36-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "sidecar.injection.enabled needs Kubernetes 1.36 or later, but this is %s: leave it off, and add the sidecar with the Helm template or Kustomize (docs/guides/sidecar.md). With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
 {{- end }}

@@ -170,6 +170,20 @@ spec:
           && variables.after[key].split(' permits=').size() == 2
           && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
             == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
+    - name: jobFields
+      expression: >-
+        variables.update && variables.entered.size() > 0 && variables.after[variables.entered[0]].contains(' job=') ? ['
+        job=[^ ]+ ', ' name=[^ /]+/', ' mode=[a-z]+ ', ' pod='].map(field, (variables.after[variables.entered[0]] + '
+        ').find(field)) : ['']
+    - name: siblings
+      expression: >-
+        '' in variables.jobFields ? [] : variables.holdersBefore.filter(key, variables.jobFields.all(field,
+        (variables.before[key] + ' ').contains(field)))
+    - name: joins
+      expression: >-
+        variables.siblings.size() > 0 && variables.granted.size() + variables.downgraded.size() == 0 &&
+        variables.settler && variables.entered.all(key, variables.jobFields.all(field, (variables.after[key] + '
+        ').contains(field)))
     - name: settles
       expression: variables.update && (variables.taken + variables.dropped + variables.holdersAdded).size() > 0
     - name: waits
@@ -183,8 +197,8 @@ spec:
         variables.added.all(key, key.startsWith('release.leasehold.dev/'))
     - name: company
       expression: >-
-        variables.holdersAdded.size() + variables.downgraded.size() > 0 ? variables.holdersAfter.map(key, ' ' +
-        variables.after[key] + ' ') : []
+        variables.holdersAdded.size() + variables.downgraded.size() > 0 && !variables.joins ?
+        variables.holdersAfter.map(key, ' ' + variables.after[key] + ' ') : []
     - name: permits
       expression: >-
         variables.company.all(text, text.contains(' mode=permit ') && text.split(' weight=').size() == 2 && text.split('
@@ -334,12 +348,12 @@ spec:
         leasehold-guard/grant: the annotation of a new holder must match its queue annotation, except for the fields
         seen=, since= and fence=
     - expression: >-
-        !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains('
+        !variables.holdersAdded.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains('
         seen='))
       reason: Forbidden
       message: 'leasehold-guard/grant: the holder annotation of a Pod must not have the field seen=, which is only for waiters'
     - expression: >-
-        !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 &&
+        !variables.update || variables.entered.size() == 0 || variables.joins || (variables.entered.size() == 1 &&
         variables.queueAfter.size() == 0 && variables.entered.all(key, (' ' + variables.after[key] + '
         ').contains(variables.mark)))
       reason: Forbidden
@@ -388,11 +402,18 @@ spec:
         'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(variables.limit)
         + ')'
     - expression: >-
+        !variables.joins || !(' mode=permit ' in variables.jobFields) || (variables.entered.all(key,
+        variables.after[key].contains(' weight=1 ')) && variables.entered.size() <= variables.siblings.filter(key, !(key
+        in variables.after)).size())
+      reason: Forbidden
+      message: 'leasehold-guard/permits: a Pod that joins its Job must take over the permit of another Pod of that Job'
+    - expression: >-
         !variables.update || variables.holdersAdded.all(key, [variables.after[key].split(' ').filter(field,
         field.startsWith('fence='))].all(fence, fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) +
-        1)] || (variables.handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$') &&
-        uint(fence[0].substring(6)) > variables.handedOver[0] && uint(fence[0].substring(6)) <=
-        uint(oldObject.metadata.resourceVersion))))
+        1)] || (variables.joins && fence.size() == 1 && variables.siblings.exists(sibling, (variables.before[sibling] +
+        ' ').contains(' ' + fence[0] + ' '))) || (variables.handedOver.size() == 1 && fence.size() == 1 &&
+        fence[0].matches('^fence=[0-9]{1,19}$') && uint(fence[0].substring(6)) > variables.handedOver[0] &&
+        uint(fence[0].substring(6)) <= uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
       message: >-
         leasehold-guard/fence: the fencing token of a new holder must be the resourceVersion that the requester read,

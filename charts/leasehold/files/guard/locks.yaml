@@ -112,6 +112,20 @@ spec:
           && variables.after[key].split(' permits=').size() == 2
           && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
             == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
+    # If a Pod of a Job enters without queueing: the Job, namespace and mode, which its siblings must also have.
+    - name: jobFields
+      expression: >-
+        variables.update && variables.entered.size() > 0 && variables.after[variables.entered[0]].contains(' job=')
+        ? [' job=[^ ]+ ', ' name=[^ /]+/', ' mode=[a-z]+ ', ' pod='].map(field, (variables.after[variables.entered[0]] + ' ').find(field)) : ['']
+    - name: siblings
+      expression: >-
+        '' in variables.jobFields ? []
+        : variables.holdersBefore.filter(key, variables.jobFields.all(field, (variables.before[key] + ' ').contains(field)))
+    # The operator adds Pods to a Job that already holds the lock, and lets nobody else hold it.
+    - name: joins
+      expression: >-
+        variables.siblings.size() > 0 && variables.granted.size() + variables.downgraded.size() == 0 && variables.settler
+        && variables.entered.all(key, variables.jobFields.all(field, (variables.after[key] + ' ').contains(field)))
     # Takes others out, or lets somebody hold: each of that has a rule of its own, whoever does it.
     # Whether those who are taken out have ended, leasehold-guard-settle asks their sessions.
     - name: settles
@@ -131,7 +145,7 @@ spec:
     # How those who hold afterwards do so, where this write lets somebody hold in another way than before.
     - name: company
       expression: >-
-        variables.holdersAdded.size() + variables.downgraded.size() > 0
+        variables.holdersAdded.size() + variables.downgraded.size() > 0 && !variables.joins
         ? variables.holdersAfter.map(key, ' ' + variables.after[key] + ' ') : []
     - name: permits
       expression: >-
@@ -276,12 +290,13 @@ spec:
       message: 'leasehold-guard/grant: the annotation of a new holder must match its queue annotation, except for the fields seen=, since= and fence='
     # The operator takes an entry with seen= for a waiter, and would not wait for the grace period of its Pod.
     - expression: >-
-        !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains(' seen='))
+        !variables.holdersAdded.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains(' seen='))
       reason: Forbidden
       message: 'leasehold-guard/grant: the holder annotation of a Pod must not have the field seen=, which is only for waiters'
     # Who has not waited passes nobody who does, and makes only itself a holder.
     - expression: >-
-        !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 && variables.queueAfter.size() == 0
+        !variables.update || variables.entered.size() == 0 || variables.joins
+        || (variables.entered.size() == 1 && variables.queueAfter.size() == 0
         && variables.entered.all(key, (' ' + variables.after[key] + ' ').contains(variables.mark)))
       reason: Forbidden
       message: 'leasehold-guard/grant: a new holder must come from the queue; if the queue is empty, the requester may add only itself as a holder'
@@ -326,12 +341,21 @@ spec:
         && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <= variables.limit)
       reason: Forbidden
       messageExpression: "'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(variables.limit) + ')'"
+    # A join does not depend on the limit: a Job must be able to finish in a paused or shrunk semaphore.
+    - expression: >-
+        !variables.joins || !(' mode=permit ' in variables.jobFields)
+        || (variables.entered.all(key, variables.after[key].contains(' weight=1 '))
+        && variables.entered.size() <= variables.siblings.filter(key, !(key in variables.after)).size())
+      reason: Forbidden
+      message: 'leasehold-guard/permits: a Pod that joins its Job must take over the permit of another Pod of that Job'
     # A token that is too high would shut out all later holders from what checks it.
     # A handover patch may be decided on an older version, but its token is above that of the holder that leaves.
     - expression: >-
         !variables.update || variables.holdersAdded.all(key,
         [variables.after[key].split(' ').filter(field, field.startsWith('fence='))].all(fence,
         fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) + 1)]
+        || (variables.joins && fence.size() == 1
+        && variables.siblings.exists(sibling, (variables.before[sibling] + ' ').contains(' ' + fence[0] + ' ')))
         || (variables.handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$')
         && uint(fence[0].substring(6)) > variables.handedOver[0]
         && uint(fence[0].substring(6)) <= uint(oldObject.metadata.resourceVersion))))
