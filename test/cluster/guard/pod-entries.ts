@@ -74,7 +74,7 @@ function newcomer(lockName = uniqueName('lock'), options: object = {}): Newcomer
   return { pod: gatedPod(lockName, options), seen: 10n ** 18n, session: missing };
 }
 
-function replace(by: Pod, lease: Lease): Promise<LeaseResponse> {
+export function replace(by: Pod, lease: Lease): Promise<LeaseResponse> {
   return by.send('PUT', lease.metadata.name, lease);
 }
 
@@ -84,7 +84,7 @@ function withQueuedPods(locked: Lease, count = 1, options: object = {}): Lease {
 }
 
 /** Returns the lock as a client or the operator would settle it. */
-function settled(locked: Lease, leaving?: string): Lease {
+export function settled(locked: Lease, leaving?: string): Lease {
   const record = parseRecord(locked);
   const settlement = settle(record, () => false, leaving);
   if (settlement.action !== 'write') throw new Error(`the settlement is ${settlement.action}`);

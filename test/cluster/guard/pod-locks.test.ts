@@ -9,6 +9,7 @@ import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { Program } from '../../../harness/process/program.ts';
 import { PACKAGES, findReleased } from '../../release/compatibility/builds.ts';
 import { attempt, createLockWith } from './lock-entries.ts';
+import { jobEntries } from './job-entries.ts';
 import { podEntries } from './pod-entries.ts';
 import { guarded, useGuardedPods, victim } from './pods.ts';
 
@@ -17,6 +18,7 @@ import { guarded, useGuardedPods, victim } from './pods.ts';
 useGuardedPods();
 
 podEntries();
+jobEntries();
 
 /** The permissions that `operator.podLocks` adds to the operator's role. */
 const POD_LOCK_RULES = [

@@ -3,6 +3,7 @@ import { useGuardedPods } from './pods.ts';
 import { endedHolders } from './ended-holders.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
+import { jobEntries } from './job-entries.ts';
 import { podEntries } from './pod-entries.ts';
 
 /**
@@ -25,3 +26,4 @@ useGuardedPods(async () => {
 endedHolders();
 largeVersions();
 podEntries();
+jobEntries();
