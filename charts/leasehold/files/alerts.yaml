@@ -122,7 +122,7 @@
       it with node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Node. The command leasehold doctor names
       the Pod and the node.
 - alert: LeaseholdPodLockProblem
-  expr: max by (namespace, lock_namespace, problem) (leasehold_pod_lock_problems{problem!~"holder-node-lost|paused|other-gate"}) > 0
+  expr: max by (namespace, lock_namespace, problem) (leasehold_pod_lock_problems{problem!~"holder-node-lost|paused|other-gate|job-idle"}) > 0
   for: 10m
   labels:
     severity: warning
@@ -137,6 +137,22 @@
   annotations:
     summary: A Pod has waited for a lock in {{ $labels.lock_namespace }} for more than two hours
     description: The holder may hang, or the lock may be paused. The command leasehold ls names the lock and its holder.
+- alert: LeaseholdCronJobSkipped
+  expr: max by (namespace, cronjob_namespace, cronjob) (leasehold_cronjob_consecutive_skips) >= 3
+  for: 0m
+  labels:
+    severity: warning
+  annotations:
+    summary: CronJob {{ $labels.cronjob_namespace }}/{{ $labels.cronjob }} was skipped {{ $value }} times in a row
+    description: Its runs did not get their lock within leasehold.dev/max-wait. The Event RunSkipped names the lock and its holder.
+- alert: LeaseholdJobLockExpired
+  expr: sum by (namespace, job) (increase(leasehold_pod_lock_releases_total{reason="job-idle"}[15m])) > 0
+  for: 0m
+  labels:
+    severity: warning
+  annotations:
+    summary: An unfinished Job lost its lock, because it started no Pod for 11 minutes
+    description: The next holder may find the Job's work half done. The Event LockReleased names the Job.
 - alert: LeaseholdSessionsSilent
   expr: |-
     max by (namespace, job) (leasehold_sessions{state="silent"} and ignoring (state) leasehold_operator_leader == 1) > 0

@@ -5,7 +5,11 @@ import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { Manager } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { wallTimeOf, type VirtualHost } from '../../../src/testing/virtual/host.ts';
-import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
+import {
+  OperatorWorld,
+  intercept as interceptRequests,
+} from '../../standalone/unit/operator-world.ts';
+import { TestJobs } from './pod-locks/virtual-jobs.ts';
 import type { Scrape } from './prometheus.ts';
 import { pause } from '../../../src/util/clock.ts';
 
@@ -28,6 +32,7 @@ export interface Replica {
 /** A simulated cluster that runs operator replicas in virtual time. Prometheus scrapes the replicas. */
 export class MonitoredWorld extends OperatorWorld {
   readonly scrapes: Scrape[] = [];
+  readonly #jobs = new TestJobs();
   readonly #replicas = new Map<string, { metrics: Metrics; host: VirtualHost; isOver: boolean }>();
 
   constructor() {
@@ -60,6 +65,11 @@ export class MonitoredWorld extends OperatorWorld {
         scraped.isOver = true;
       },
     };
+    interceptRequests(requests, (request, send) =>
+      request.path.startsWith('/apis/batch/')
+        ? Promise.resolve(this.#jobs.serve(request, this.now))
+        : send(),
+    );
     count(replica);
     const operator = new Manager({
       requests,
@@ -71,6 +81,7 @@ export class MonitoredWorld extends OperatorWorld {
       namespaces: undefined,
       stuckAfter: 20,
       podLocks: true,
+      jobLocks: true,
     });
     metrics.observe(operator);
     void operator.runInformers(stopping.signal);

@@ -145,6 +145,33 @@ function invalidPod({ world }: AlertFixture): Promise<void> {
   return new TestPods(world).create('invalid', { 'leasehold.dev/permits': 'three' });
 }
 
+/** A CronJob runs every two minutes, and finds its lock in these states. */
+async function cronJobRuns({ world }: AlertFixture, ...states: ('held' | 'free')[]): Promise<void> {
+  const pods = new TestPods(world);
+  for (const [index, state] of states.entries()) {
+    const name = `backup-${String(index)}`;
+    if (state === 'held') await pods.create('holder');
+    await pods.createForJob(name, name, { 'max-wait': '0s', 'on-timeout': 'skip' });
+    await world.advance(2);
+    await pods.delete(name, 0);
+    if (state === 'held') await pods.delete('holder', 0);
+  }
+}
+
+/** A Job holds a lock, and its only Pod is gone. */
+async function idleJob({ world }: AlertFixture): Promise<void> {
+  const pods = new TestPods(world);
+  await pods.createForJob('migrate', 'first', { scope: 'job' });
+  await pods.delete('first', 0);
+}
+
+/** The Job retries after the longest backoff, and a delay of its controller. */
+const longestBackoff = briefly(10.9, idleJob, async ({ world }) => {
+  const pods = new TestPods(world);
+  await pods.createForJob('migrate', 'retry', { scope: 'job' });
+  await pods.bind('retry');
+});
+
 const OF_OPERATOR = { namespace: 'leasehold', job: 'leasehold-operator' };
 const OF_LOCKS = { namespace: 'default', lock_namespace: 'default' };
 
@@ -304,6 +331,25 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     labels: { severity: 'warning', ...OF_LOCKS },
     summary: 'A Pod has waited for a lock in default for more than two hours',
   },
+  LeaseholdCronJobSkipped: {
+    fault: (scene) => cronJobRuns(scene, 'held', 'held', 'held'),
+    within: 7,
+    harmless: (scene) => cronJobRuns(scene, 'held', 'held', 'free', 'held', 'held'),
+    labels: {
+      severity: 'warning',
+      namespace: 'leasehold',
+      cronjob_namespace: 'default',
+      cronjob: 'backup',
+    },
+    summary: 'CronJob default/backup was skipped 3 times in a row',
+  },
+  LeaseholdJobLockExpired: {
+    fault: idleJob,
+    within: 13,
+    harmless: longestBackoff,
+    labels: { ...OF_OPERATOR, severity: 'warning' },
+    summary: 'An unfinished Job lost its lock, because it started no Pod for 11 minutes',
+  },
   LeaseholdSessionsSilent: {
     fault: async (scene) => {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
@@ -395,6 +441,14 @@ describe('Pod locks', () => {
     await world.advance(60);
     expect(world.scrapes.at(-1)?.text).toMatch(/^leasehold_pod_lock_waiters\{.*\} 1$/m);
     expect(await allFirings(world.scrapes)).toEqual([]);
+  });
+
+  test("fire no alert during a Job's longest backoff", async () => {
+    const scene = await start();
+    await longestBackoff(scene);
+    const { scrapes } = scene.world;
+    expect(scrapes.at(-1)?.text).toMatch(/problem="job-idle".*\} 1$/m);
+    expect(await allFirings(scrapes)).toEqual([]);
   });
 
   test('fire only one alert for a lost node, and that alert names both remedies', async () => {

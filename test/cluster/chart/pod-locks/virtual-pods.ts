@@ -2,7 +2,9 @@ import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.
 import { VirtualHost, wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
 import { seconds, type OperatorWorld } from '../../../standalone/unit/operator-world.ts';
+import { prefixed } from './options.ts';
 import { newPod, podsPath, type Texts } from './pods.ts';
+import { ownerReferences } from './virtual-jobs.ts';
 
 const NAMESPACE = 'default';
 /** The operator reacts to a change within this time. */
@@ -21,6 +23,13 @@ export class TestPods {
 
   create(name: string, annotations: Texts = {}): Promise<void> {
     const body = newPod({ annotations, metadata: { name } });
+    return this.#send({ method: 'POST', path: podsPath(NAMESPACE), body });
+  }
+
+  /** @param options - the annotations, without their prefix */
+  createForJob(job: string, name: string, options: Texts): Promise<void> {
+    const metadata = { name, ownerReferences: ownerReferences('Job', job) };
+    const body = newPod({ annotations: prefixed(options), metadata });
     return this.#send({ method: 'POST', path: podsPath(NAMESPACE), body });
   }
 

@@ -1,0 +1,27 @@
+import type { Outcome } from '../../../../src/kube/outcome.ts';
+import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
+import { refused } from '../../../standalone/virtual/job-lock-world.ts';
+
+/** The owner's uid equals its name. */
+export function ownerReferences(kind: 'Job' | 'CronJob', name: string): object[] {
+  return [{ apiVersion: 'batch/v1', kind, name, uid: name, controller: true }];
+}
+
+/** Serves Jobs in a simulated cluster. Until it is deleted, each name is an active run of the CronJob `backup`. */
+export class TestJobs {
+  readonly #deleted = new Set<string>();
+
+  serve({ method, path }: KubeRequest, serverTime: number): Outcome<never> {
+    const [, namespace, name = ''] = /([^/]+)\/jobs\/([^/]+)/.exec(path) ?? [];
+    if (this.#deleted.has(name)) return refused(404, 'NotFound');
+    if (method === 'DELETE') this.#deleted.add(name);
+    const metadata = {
+      namespace,
+      name,
+      uid: name,
+      annotations: { 'batch.kubernetes.io/cronjob-scheduled-timestamp': 'now' },
+      ownerReferences: ownerReferences('CronJob', 'backup'),
+    };
+    return { kind: 'done', body: { metadata } as never, serverTime };
+  }
+}
