@@ -33,3 +33,22 @@
 - key: leasehold.dev/lock-namespace
   valid: value.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$')
   fix: use the name of a namespace
+- key: leasehold.dev/scope
+  valid: value in ['pod', 'job']
+  fix: use pod or job
+- key: leasehold.dev/scope
+  valid: >-
+    value != 'job' || (variables.annotations[?'leasehold.dev/until'].orValue('end') == 'end' &&
+    !('leasehold.dev/at-most' in variables.annotations))
+  fix: remove it, or remove leasehold.dev/until and leasehold.dev/at-most, which end a hold before its Job
+- key: leasehold.dev/max-wait
+  valid: >-
+    value == '0s' || (value.matches('^[1-9]') && value.matches('^([0-9]{1,3}h)?([0-9]{1,5}m)?([0-9]{1,7}s)?$') &&
+    duration(value) <= duration('2147483s'))
+  fix: use a duration such as 0s, 10m or 1h30m, up to 596h
+- key: leasehold.dev/on-timeout
+  valid: value in ['fail', 'skip']
+  fix: use fail or skip
+- key: leasehold.dev/on-timeout
+  valid: "'leasehold.dev/max-wait' in variables.annotations"
+  fix: remove it, or add leasehold.dev/max-wait

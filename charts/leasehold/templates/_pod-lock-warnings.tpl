@@ -11,8 +11,8 @@
 {{- end -}}
 
 {{/*
-The start of the `spec` of a policy that warns about manifests, up to its first variables. With Warn and Ignore, not even an error
-in such a policy can reject a request.
+The start of the `spec` of a policy that checks manifests, up to its first variables. It matches all workloads, so an error
+in such a policy must not reject a request.
 */}}
 {{- define "leasehold.manifestPolicy" -}}
 failurePolicy: Ignore
@@ -23,7 +23,7 @@ matchConstraints:
     - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets] }
     - { apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs] }
 matchConditions:
-  # The owner has got the warning. This also spares most Pods the evaluation.
+  # The owner has been checked. This also spares most Pods the evaluation.
   - name: has-no-built-in-owner
     expression: >-
       !object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false) &&
@@ -40,4 +40,21 @@ variables:
   - name: hasLabel
     expression: >-
       'leasehold.dev/lock' in variables.labels
+{{- end -}}
+
+{{/* CEL variables that follow those. `invalid` is the error of `parseRequest`, or empty. */}}
+{{- define "leasehold.requestVariables" -}}
+- name: annotations
+  expression: variables.template.?metadata.?annotations.orValue({})
+- name: spec
+  expression: variables.template.spec
+- name: invalid
+  expression: >-
+    !variables.hasLabel ? '' :
+    variables.labels['leasehold.dev/lock'] == '' ? "the label leasehold.dev/lock is empty: set it to a lock's name" :
+    {{- range .Files.Get "files/pod-lock-options.yaml" | fromYamlArray }}
+    !{{ include "leasehold.optionIsValid" . }} ?
+    {{ include "leasehold.optionMessage" . }} :
+    {{- end }}
+    ''
 {{- end -}}

@@ -71,6 +71,11 @@ variables.annotations[?'{{ .key }}'].optMap(value, {{ .valid }}).orValue(true)
 system:serviceaccount:{{ include "leasehold.namespace" . }}:{{ include "leasehold.operatorAccount" . }}
 {{- end -}}
 
+{{/* Explains the rejection of a change that the operator never sends itself. */}}
+{{- define "leasehold.mutationHint" -}}
+A mutating webhook or policy has probably added this change: give it the matchCondition "request.userInfo.username != '{{ include "leasehold.operatorUser" . }}'"
+{{- end -}}
+
 {{/* CEL for a message that the path of the Pod's spec completes. */}}
 {{- define "leasehold.nodeNameMessage" -}}
 "a Pod with nodeName cannot wait for a lock: remove it, and set 'nodeSelector: { kubernetes.io/hostname: " + strings.quote(variables.spec.nodeName) + " }' in "

@@ -6,8 +6,7 @@
 {{- $annotations = append $annotations "controller.kubernetes.io/pod-deletion-cost" }}
 {{- end }}
 {{- $user := include "leasehold.operatorUser" . }}
-{{- /* The operator never sends such a change itself. */}}
-{{- $cause := printf `A mutating webhook or policy has probably added this change: give it the matchCondition "request.userInfo.username != '%s'"` $user }}
+{{- $cause := include "leasehold.mutationHint" . }}
 # Limits the operator's permission to patch Pods. RBAC alone would also let it change their images.
 {{ include "leasehold.podPolicy" (list . "Validating" "-operator") }}
 spec:

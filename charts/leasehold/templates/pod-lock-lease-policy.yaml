@@ -17,20 +17,29 @@ spec:
   variables:
     - name: namespaceIsDeleted
       expression: namespaceObject.status.phase == 'Terminating'
-    # The namespace and name of each Pod that holds the lock.
+    # The entries of the Pods that hold the lock.
     - name: holders
       expression: >-
         oldObject.metadata.?annotations.orValue({})
         .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains(' pod='))
-        .map(key, string(oldObject.metadata.annotations[key]).find(' name=[^ ]+').replace(' name=', '').split('/'))
+        .map(key, string(oldObject.metadata.annotations[key]))
+    # The namespace and name of one of these Pods.
+    - name: pod
+      expression: variables.holders[0].find(' name=[^ ]+').replace(' name=', '').split('/')
+    # A Job would replace a deleted Pod, and keep the lock.
+    - name: job
+      expression: variables.holders[0].find(' job=[^ /]+').replace(' job=', '')
+    - name: holder
+      expression: >-
+        variables.job == '' ? 'Pod ' + variables.pod[1] : 'Job ' + variables.job
   validations:
     # A Lease that names a Pod of another namespace may be a restored copy, so do not suggest deleting that Pod.
     - expression: size(variables.holders) == 0 || variables.namespaceIsDeleted
       reason: Forbidden
       messageExpression: >-
-        'Pod ' + variables.holders[0][1] + ' holds this lock, and would keep running without it. ' +
-        (variables.holders[0][0] == request.namespace ? 'To release the lock: kubectl delete pod ' + variables.holders[0][1] :
-        'To check that Pod: kubectl leasehold describe ' + oldObject.metadata.name) + ' -n ' + request.namespace +
+        variables.holder + ' holds this lock, and would keep running without it. ' +
+        (variables.pod[0] == request.namespace ? 'To release the lock: kubectl delete ' + variables.holder.lowerAscii() :
+        'To check that ' + variables.holder.split(' ')[0] + ': kubectl leasehold describe ' + oldObject.metadata.name) + ' -n ' + request.namespace +
         '; to take the lock from a Pod that may still run: kubectl leasehold release ' +
         oldObject.metadata.name + ' -n ' + request.namespace + ' --force'
       message: 'a Pod holds this lock: delete the Pod, or use kubectl leasehold release --force'

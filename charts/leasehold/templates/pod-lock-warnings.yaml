@@ -1,18 +1,16 @@
 {{- if include "leasehold.podLockPolicies" . }}
-{{- $options := list "permits" "mode" "until" "at-most" "lock-namespace" }}
+{{- $options := list "permits" "mode" "until" "at-most" "lock-namespace" "scope" "max-wait" "on-timeout" }}
 {{- $otherNames := list "fence" "leader" "leader-label" "sidecar" "sidecar-port" "sidecar-metrics-port" "sidecar-injected-by" "server" "guard" "reclaim" "watched" }}
 {{- $domain := printf "^%s(([._-][a-z]+)?/|[._-](dev[._-][^/]*|lock)$)" (include "leasehold.withTypo" "leasehold") }}
 # Warns about mistakes in manifests. `leasehold doctor` has the same rules and words, in src/diagnosis/workloads.
 {{ include "leasehold.podPolicy" (list . "Warning" "-pod-lock-manifest") }}
 spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
+    {{- include "leasehold.requestVariables" . | nindent 4 }}
+    {{- include "leasehold.jobVariables" . | nindent 4 }}
     - name: path
       expression: >-
         variables.kind == 'Pod' ? '' : variables.kind == 'CronJob' ? 'spec.jobTemplate.spec.template.' : 'spec.template.'
-    - name: annotations
-      expression: variables.template.?metadata.?annotations.orValue({})
-    - name: spec
-      expression: variables.template.spec
     - name: gates
       expression: variables.spec.?schedulingGates.orValue([]).map(gate, string(gate.name))
     - name: misspeltGates
@@ -47,15 +45,6 @@ spec:
         variables.path + (one.intended == 'leasehold.dev/lock' ? 'metadata.labels' : 'metadata.annotations')) +
         variables.candidates.map(one, one.intended == '' && one.key.startsWith('leasehold.dev/') && !(one.key.split('/')[1] in {{ toJson $otherNames }}),
         one.key + ' in ' + one.path + ' is unknown: remove it, or use the label leasehold.dev/lock with the annotations {{ join ", " $options }}')
-    - name: invalid
-      expression: >-
-        !variables.hasLabel ? '' :
-        variables.labels['leasehold.dev/lock'] == '' ? "the label leasehold.dev/lock is empty: set it to a lock's name" :
-        {{- range .Files.Get "files/pod-lock-options.yaml" | fromYamlArray }}
-        !{{ include "leasehold.optionIsValid" . }} ?
-        {{ include "leasehold.optionMessage" . }} :
-        {{- end }}
-        ''
     - name: until
       expression: >-
         variables.hasLabel && variables.invalid == '' ? string(variables.annotations[?'leasehold.dev/until'].orValue('end')) : ''
@@ -101,6 +90,9 @@ spec:
       messageExpression: >-
         'no Pod will start, because ' + variables.invalid
       message: 'no Pod will start, because an annotation of leasehold is invalid: run kubectl leasehold doctor'
+    # Another policy rejects a new object with such a mistake.
+    - expression: request.operation == 'CREATE' || variables.jobMistake == ''
+      messageExpression: string(variables.jobMistake)
     - expression: variables.kind == 'Pod' || !variables.hasLabel || !has(variables.spec.nodeName)
       messageExpression: >-
         {{ include "leasehold.nodeNameMessage" . }} + variables.path + 'spec'

@@ -7,16 +7,19 @@ export interface Bindings {
   readonly mutating: readonly Json[] | undefined;
 }
 
-/** What the chart's policies show about one namespace. Both fields are false if that is unknown. */
+/** What the chart's policies show about one namespace. All fields are false if that is unknown. */
 export interface Admission {
   /** Pod locks are installed, but only for other namespaces. */
   readonly isUnwatched: boolean;
   /** No policy adds the scheduling gate. */
   readonly needsGate: boolean;
+  /** Pod locks are installed without `operator.jobLocks`. */
+  readonly lacksJobLocks: boolean;
 }
 
 export function admissionIn(namespace: string, { validating, mutating }: Bindings): Admission {
   const requests = named(validating ?? [], /-pod-lock-request(\.|$)/);
+  const jobs = named(validating ?? [], /-operator-jobs(\.|$)/);
   const gates = mutating && named(mutating, /-pod-lock-gate(\.|$)/);
   const applies = (binding: Json): boolean =>
     list(objectAtPath(binding, 'spec.matchResources.namespaceSelector').matchExpressions)
@@ -26,6 +29,7 @@ export function admissionIn(namespace: string, { validating, mutating }: Binding
   return {
     isUnwatched: requests.length > 0 && !requests.some(applies),
     needsGate: gates !== undefined && !gates.some(applies),
+    lacksJobLocks: requests.some(applies) && !jobs.some(applies),
   };
 }
 

@@ -4,7 +4,16 @@ import { text } from '../../util/lenient-json.ts';
 import { objectAtPath, setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
 const PREFIX = 'leasehold.dev/';
-const OPTIONS = ['permits', 'mode', 'until', 'at-most', 'lock-namespace'];
+const OPTIONS = [
+  'permits',
+  'mode',
+  'until',
+  'at-most',
+  'lock-namespace',
+  'scope',
+  'max-wait',
+  'on-timeout',
+];
 /** The keys of other features. Those for namespaces and Leases reach workloads as common labels. */
 const OTHER_KEYS = [
   'fence',

@@ -2,9 +2,10 @@
 import { LOCK_GATE, parseRequest, type InvalidRequest } from '../../protocol/pod-lock/request.ts';
 import { list, objectAt, type Json } from '../../util/lenient-json.ts';
 import type { Admission } from './admission.ts';
+import { jobProblem } from './jobs.ts';
 import { keyProblems, misspeltGate } from './keys.ts';
 import { rolloutProblems } from './rollout.ts';
-import { setLine, type Workload, type WorkloadProblem } from './workload.ts';
+import { bad, setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
 export function* workloadProblems(
   workload: Workload,
@@ -39,12 +40,10 @@ export function* workloadProblems(
     }
   }
   if ('invalid' in request) return;
+  const ofJob = jobProblem(workload, request, admission);
+  if (ofJob) yield ofJob;
   if (request.untilReady && !delaysReadiness(spec)) yield missingProbe(workload);
   yield* rolloutProblems(workload, request);
-}
-
-function bad(kind: WorkloadProblem['kind'], cause: string, text: string): WorkloadProblem {
-  return { kind, severity: 'bad', cause, remedy: [{ text }] };
 }
 
 function invalidRequest({ invalid }: InvalidRequest): WorkloadProblem {

@@ -38,6 +38,10 @@ export type WorkloadProblem = Problem<
   | 'missing-label'
   | 'missing-gate'
   | 'invalid-request'
+  | 'not-a-job'
+  | 'job-parallelism'
+  | 'job-managed-by'
+  | 'job-locks-disabled'
   | 'node-name'
   | 'unwatched-namespace'
   | 'ready-without-probe'
@@ -71,6 +75,10 @@ export function parseWorkload(kind: WorkloadKind, object: Json): Workload | unde
 
 export function objectAtPath(object: Json, path: string): Json {
   return path.split('.').reduce(objectAt, object);
+}
+
+export function bad(kind: WorkloadProblem['kind'], cause: string, text: string): WorkloadProblem {
+  return { kind, severity: 'bad', cause, remedy: [{ text }] };
 }
 
 /** The instruction to put a line of YAML into a manifest. */

@@ -11,6 +11,7 @@ operator:
   verbose: true
   leaderLabel: true
   podLocks: true
+  jobLocks: true
   holderPatterns: ['^(?<pod>[a-z0-9-]+)/(?<unique>[0-9a-f]+)$']
   nodeSelector: { kubernetes.io/os: linux }
   tolerations: [{ key: dedicated, operator: Exists, effect: NoSchedule }]

@@ -28,6 +28,14 @@ test('Pod locks are rejected before Kubernetes 1.30, which has no admission poli
   expect(await on('1.30.0-gke.1')).not.toEqual([]);
 });
 
+test('operator.jobLocks needs operator.podLocks, and only it gives permissions on Jobs', async () => {
+  const rules = async (values: string) =>
+    JSON.stringify((await render('--set', values)).map((one) => one.rules));
+  await expect(rules('operator.jobLocks=true')).rejects.toThrow('set operator.podLocks=true');
+  expect(await rules('operator.jobLocks=true,operator.podLocks=true')).toContain('jobs/status');
+  expect(await rules('operator.podLocks=true')).not.toContain('jobs/status');
+});
+
 describe('a value of an unexpected type', () => {
   test.each([4444412, true])(
     'such as %s instead of a string is rejected with a hint to quote it',

@@ -14,6 +14,7 @@ export const KINDS = Object.keys(WORKLOAD_KINDS) as WorkloadKind[];
 /** `metadata` belongs to the workload, and the other inherited fields to its Pod template. */
 export interface WorkloadOptions extends PodOptions {
   readonly workloadSpec?: object;
+  readonly jobSpec?: object;
   readonly jobMetadata?: object;
 }
 
@@ -43,10 +44,10 @@ export function newWorkload(kind: WorkloadKind, options: WorkloadOptions = {}): 
     ReplicaSet: replicated,
     StatefulSet: replicated,
     DaemonSet: replicated,
-    Job: { template },
+    Job: { template, ...options.jobSpec },
     CronJob: {
       schedule: '0 2 * * *',
-      jobTemplate: { metadata: options.jobMetadata, spec: { template } },
+      jobTemplate: { metadata: options.jobMetadata, spec: { template, ...options.jobSpec } },
     },
   };
   return {

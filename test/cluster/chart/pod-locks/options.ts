@@ -78,3 +78,24 @@ export const INVALID_OPTIONS = [
   { permits: '3', mode: 'shared' },
   { permits: '0', until: 'never' },
 ].map(prefixed);
+
+/** The same for the annotations that only the Pods of a Job may have. */
+export const VALID_JOB_OPTIONS = [
+  ...['0s', ...VALUES['at-most'].valid].map((value) => ({ 'max-wait': value })),
+  { scope: 'pod', 'at-most': '1m' },
+  { scope: 'job', until: 'end', mode: 'read' },
+  { scope: 'job', permits: '3', 'max-wait': '1m', 'on-timeout': 'skip' },
+  { 'max-wait': '1m', 'on-timeout': 'fail', 'at-most': '1m' },
+].map(prefixed);
+
+export const INVALID_JOB_OPTIONS = [
+  ...['0', '0m', ...VALUES['at-most'].invalid]
+    .filter((value) => value !== '0s')
+    .map((value) => ({ 'max-wait': value })),
+  ...['', 'Job', 'cronjob'].map((scope) => ({ scope })),
+  ...['', 'Skip'].map((value) => ({ 'max-wait': '1m', 'on-timeout': value })),
+  { 'on-timeout': 'skip' },
+  { scope: 'job', until: 'ready' },
+  { scope: 'job', 'at-most': '1m' },
+  { scope: 'all', permits: '0' },
+].map(prefixed);

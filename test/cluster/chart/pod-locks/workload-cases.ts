@@ -30,6 +30,9 @@ const MISSPELT_OPTIONS: Texts[] = [
   prefixed({ permit: '2' }),
   prefixed({ atMost: '1h' }),
   prefixed({ at_most: '1h' }),
+  prefixed({ scpoe: 'job' }),
+  prefixed({ maxWait: '1m' }),
+  prefixed({ 'max-wait': '0s', onTimeout: 'skip' }),
   prefixed({ untill: 'end' }),
   { 'leasehold.io/mode': 'read' },
 ];
@@ -162,6 +165,7 @@ export const CORRECTABLE = [
     [
       { ...PLAIN, jobMetadata: { labels: LOCK } },
       { jobMetadata: { annotations: PERMITS } },
+      { jobMetadata: { annotations: prefixed({ scope: 'job' }) } },
       { annotations: prefixed({ lockNamespace: 'backups' }) },
       ...MISSPELT_LABELS.map((key) => ({ labels: { [key]: 'database' } })),
       ...MISSPELT_OPTIONS.map((annotations) => ({ annotations })),

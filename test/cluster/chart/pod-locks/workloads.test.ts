@@ -33,7 +33,7 @@ useTools();
 beforeAll(async () => {
   site = await ChartCluster.open();
   watched = await namespaceForPods(site.cluster);
-  const values = `operator.podLocks=true,operator.namespaces={${watched}},operator.podLockPolicies.mutating=false`;
+  const values = `operator.podLocks=true,operator.jobLocks=true,operator.namespaces={${watched}},operator.podLockPolicies.mutating=false`;
   await upgrade('--install', '--set', values);
   await firstWarning(newWorkload('Job', MISPLACED), watched);
 });
@@ -72,7 +72,7 @@ function agreedProblems(response: ApiResponse<Json>): string[] {
   const { status, body } = response;
   expect(status, text(body.message)).toBeLessThan(300);
   const workload = parseWorkload(body.kind as WorkloadKind, body);
-  const admission = { isUnwatched: false, needsGate: true };
+  const admission = { isUnwatched: false, needsGate: true, lacksJobLocks: false };
   const problems =
     workload && mentionsLeasehold(workload) ? [...workloadProblems(workload, admission)] : [];
   const messages = problems.map(({ cause, remedy }) => `${cause}: ${remedyText(remedy, String)}`);

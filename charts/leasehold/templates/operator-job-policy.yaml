@@ -1,0 +1,63 @@
+{{- if and (include "leasehold.podLockPolicies" .) (include "leasehold.jobLocks" .) }}
+# Limits the operator's permissions on Jobs. RBAC alone would let it delete any Job, or mark it as complete.
+{{ include "leasehold.podPolicy" (list . "Validating" "-operator-jobs") }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [batch], apiVersions: [v1], operations: [UPDATE], resources: [jobs/status] }
+      - { apiGroups: [batch], apiVersions: [v1], operations: [DELETE], resources: [jobs] }
+  matchConditions:
+    - name: is-operator
+      expression: >-
+        request.userInfo.username == '{{ include "leasehold.operatorUser" . }}'
+  variables:
+    - name: deletes
+      expression: request.operation == 'DELETE'
+    - name: options
+      expression: oldObject.spec.template.?metadata.?annotations.orValue({})
+    - name: before
+      expression: dyn(oldObject).?status.?conditions.orValue([])
+    - name: after
+      expression: dyn(object).?status.?conditions.orValue([])
+  validations:
+    - expression: >-
+        'leasehold.dev/lock' in oldObject.spec.template.?metadata.?labels.orValue({}) && 'leasehold.dev/max-wait' in variables.options
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may change only a Job whose Pod template has the label leasehold.dev/lock and the annotation leasehold.dev/max-wait
+    - expression: >-
+        oldObject.?status.?succeeded.orValue(0) == 0 && !variables.before.exists(one, one.status == 'True' &&
+        one.type in ['leasehold.dev/LockAcquired', 'Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget'])
+      reason: Forbidden
+      message: the operator of leasehold may not change a Job that has begun or ended
+    - expression: >-
+        !variables.deletes || (variables.options[?'leasehold.dev/on-timeout'].orValue('') == 'skip' &&
+        oldObject.metadata.?ownerReferences.orValue([]).exists(owner,
+        owner.?controller.orValue(false) && owner.apiVersion == 'batch/v1' && owner.kind == 'CronJob') &&
+        'batch.kubernetes.io/cronjob-scheduled-timestamp' in oldObject.metadata.?annotations.orValue({}) &&
+        oldObject.metadata.?annotations[?'cronjob.kubernetes.io/instantiate'].orValue('') != 'manual')
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may delete only a scheduled Job of a CronJob with leasehold.dev/on-timeout: skip
+    - expression: >-
+        !variables.deletes || dyn(request.options).?propagationPolicy.orValue('') == 'Background'
+      reason: Forbidden
+      message: the operator of leasehold may delete a Job only with propagationPolicy Background
+    {{- /* A write to the status can also change the metadata, but not the spec. */}}
+    {{- range $field, $free := dict "metadata" "managedFields" "status" "conditions" }}
+    - expression: >-
+        variables.deletes || [dyn(oldObject.{{ $field }}), dyn(object.{{ $field }})].all(fields, fields.all(key,
+        key == '{{ $free }}' || dyn(oldObject.{{ $field }})[?key] == dyn(object.{{ $field }})[?key]))
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may not change this field in the {{ $field }} of a Job. {{ include "leasehold.mutationHint" $ }}
+    {{- end }}
+    - expression: >-
+        variables.deletes || (size(variables.after) == size(variables.before) + 1 &&
+        [variables.after[size(variables.before)]].all(added, variables.after == variables.before + [added] && added.status == 'True' &&
+        added.type + ' ' + added.?reason.orValue('') in ['leasehold.dev/LockAcquired LockAcquired', 'FailureTarget LockWaitTimeout']))
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may only append one condition to a Job: leasehold.dev/LockAcquired, or FailureTarget with the reason LockWaitTimeout
+{{- end }}
