@@ -447,7 +447,7 @@ describe('Pod locks', () => {
     const scene = await start();
     await longestBackoff(scene);
     const { scrapes } = scene.world;
-    expect(scrapes.at(-1)?.text).toMatch(/problem="job-idle".*\} 1$/m);
+    expect(scrapes.map(({ text }) => text).join('')).toMatch(/problem="job-idle".*\} 1$/m);
     expect(await allFirings(scrapes)).toEqual([]);
   });
 

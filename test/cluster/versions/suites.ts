@@ -12,9 +12,9 @@ import { type Result, testedCommit } from './results.ts';
 /** The suites that depend on the API server or its storage, fastest first. */
 export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
-/** The folders with the tests of each suite. */
+/** The folders and files with the tests of each suite. */
 const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
-  'pod-locks': ['test/cluster/chart/pod-locks/'],
+  'pod-locks': ['test/cluster/chart/pod-locks/', 'test/cluster/guard/pod-locks.test.ts'],
   conformance: ['test/cluster/conformance/'],
   guard: ['test/cluster/guard/'],
   real: ['test/cluster/api/', 'test/integration/any-server/'],

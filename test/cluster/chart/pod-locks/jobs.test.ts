@@ -342,12 +342,13 @@ function operatorTests(): void {
       ),
     ) as string[];
     const operator = Program.start(
-      args.map((one) => one.replace('8080', '0')),
+      [...args.map((one) => one.replace('8080', '0')), `--election-namespace=${namespace}`],
       { KUBECONFIG: credentials.kubeconfig },
     );
     onTestFinished(async () => {
       await operator.end();
     });
+    await operator.printed(/"event":"started"/);
     const submit = async (options: Texts) => {
       const job = await scheduled(options);
       await setConditions(job, RESUMED);
