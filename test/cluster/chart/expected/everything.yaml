@@ -35,6 +35,7 @@ Deployment leasehold-operator:
               - --namespace=shop
               - --leader-label
               - --pod-locks
+              - --job-locks
               - --holder-pattern=^(?<pod>[a-z0-9-]+)/(?<unique>[0-9a-f]+)$
               - --stuck-after=20
               - --verbose
