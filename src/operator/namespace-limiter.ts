@@ -8,10 +8,10 @@ const MAX_REQUESTS_PER_NAMESPACE = MAX_SOCKETS.requests / 2;
 /** A request that has waited this long for its turn fails without being sent. */
 const MAX_WAIT_MS = 10_000;
 
-interface QueuedRequest {
+interface Turn {
   readonly namespace: string;
-  /** Undefined once the request has been sent or has given up. */
-  send: (() => Promise<unknown>) | undefined;
+  /** Called when a request that had to wait may be sent. Undefined if it has given up. */
+  onStart?: (() => void) | undefined;
 }
 
 /**
@@ -19,34 +19,37 @@ interface QueuedRequest {
  * Pods at once, and each patch may hang in a webhook.
  */
 export function limitPerNamespace(requests: Requests, clock: Clock): Requests {
-  const scheduler = new FairScheduler<QueuedRequest>(
-    MAX_SOCKETS.requests,
-    MAX_REQUESTS_PER_NAMESPACE,
-  );
-  const dispatch = (): void => {
-    for (let next; (next = scheduler.start());) void run(next);
-  };
-  const run = async (queued: QueuedRequest): Promise<void> => {
-    await queued.send?.();
-    scheduler.finish(queued);
-    dispatch();
+  const scheduler = new FairScheduler<Turn>(MAX_SOCKETS.requests, MAX_REQUESTS_PER_NAMESPACE);
+  const finish = (turn: Turn): void => {
+    scheduler.finish(turn);
+    for (let next; (next = scheduler.start());) {
+      if (next.onStart) next.onStart();
+      else scheduler.finish(next);
+    }
   };
   const request = <T>(sent: KubeRequest): Promise<Outcome<T>> => {
     const namespace = /\/namespaces\/([^/]+)/.exec(sent.path)?.[1];
     if (namespace === undefined) return requests.request<T>(sent);
-    return new Promise((resolve, reject) => {
-      const respond = (outcome: Promise<Outcome<T>>): Promise<void> => {
-        queued.send = undefined;
+    const turn: Turn = { namespace };
+    const send = (): Promise<Outcome<T>> => {
+      const sending = requests.request<T>(sent);
+      void sending.then(() => finish(turn));
+      return sending;
+    };
+    scheduler.add(turn);
+    // `finish` starts every earlier request that may start, so only this one can start now.
+    if (scheduler.start()) return send();
+    return new Promise((resolve) => {
+      const stopWaiting = (outcome: Promise<Outcome<T>>): void => {
+        turn.onStart = undefined;
         cancelTimer();
         sent.signal?.removeEventListener('abort', giveUp);
-        return outcome.then(resolve, reject);
+        resolve(outcome);
       };
-      const queued: QueuedRequest = { namespace, send: () => respond(requests.request<T>(sent)) };
-      const giveUp = (): void => void respond(notSent(namespace));
+      const giveUp = (): void => stopWaiting(notSent(namespace));
       const cancelTimer = clock.schedule(MAX_WAIT_MS, giveUp);
       sent.signal?.addEventListener('abort', giveUp);
-      scheduler.add(queued);
-      dispatch();
+      turn.onStart = () => stopWaiting(send());
     });
   };
   return {

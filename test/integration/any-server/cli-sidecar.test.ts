@@ -167,9 +167,7 @@ describe('in a Pod that cannot reach the API server yet', () => {
     };
     const program = Program.start([...words, '-n', namespace, '--kubeconfig', kubeconfig], env);
     await program.printedToStderr(/starting without a permission check/);
-    const [, port = ''] = await program.printedToStderr(
-      /(?:listening|serv(?:es|ing)) .*[: ](\d+)\n/,
-    );
+    const [, port = ''] = await program.printedToStderr(/(?:listening|serving) .*[: ](\d+)\n/);
     expect(await Program.start(['probe', '--port', port], env).finished).toMatchObject({ code: 0 });
     return { proxy, to: { program, port } };
   }
