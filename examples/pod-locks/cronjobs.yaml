@@ -1,7 +1,9 @@
 # Two CronJobs that never run at the same time. Manual runs (kubectl create job --from) also wait for their turn.
+# A backup waits as long as it must, but a vacuum is skipped. That needs the chart value operator.jobLocks.
 #
 #   kubectl apply -f examples/pod-locks/cronjobs.yaml
 #   kubectl get pods -l leasehold.dev/lock=database --watch
+#   kubectl events --for cronjob/vacuum
 #   kubectl delete -f examples/pod-locks/cronjobs.yaml
 apiVersion: batch/v1
 kind: CronJob
@@ -39,6 +41,9 @@ spec:
         metadata:
           labels:
             leasehold.dev/lock: database
+          annotations:
+            leasehold.dev/max-wait: 30s # 0s: do not wait
+            leasehold.dev/on-timeout: skip # a manual run fails instead
         spec:
           schedulingGates: [{ name: leasehold.dev/lock }]
           restartPolicy: Never

@@ -81,8 +81,19 @@ export async function findKubectl(): Promise<string> {
   return findKubernetesProgram('kubectl', 'a minute');
 }
 
-/** Finds a Kubernetes program in the cache, or else builds it at the same version as kube-apiserver. */
+/**
+ * Finds a Kubernetes program in the cache, or else builds it at the same version as kube-apiserver. To test another
+ * version, set LEASEHOLD_KUBERNETES_BIN to a directory with its server programs.
+ */
 export async function findKubernetesProgram(name: string, duration: string): Promise<string> {
+  const directory = process.env.LEASEHOLD_KUBERNETES_BIN ?? '';
+  if (directory !== '' && name !== 'kubectl') {
+    const program = join(directory, name);
+    if (await isExecutable(program)) return program;
+    throw new ClusterUnavailableError(
+      `LEASEHOLD_KUBERNETES_BIN is set, but ${program} cannot be run`,
+    );
+  }
   return buildOnce({
     module: apiServerModule,
     package: `k8s.io/kubernetes/cmd/${name}`,

@@ -4,6 +4,7 @@ import { createClientCertificate, type KeyPair } from '../cluster/certificates.t
 import { renderKubeconfig } from '../cluster/kubeconfig.ts';
 import type { SupervisedProcess } from '../process/process.ts';
 import type { Cluster } from '../cluster/server.ts';
+import { isBefore, serverVersion } from '../cluster/version.ts';
 import type { NodeBinaries } from './binaries.ts';
 import type { Machine } from './machine.ts';
 import { CLUSTER_CIDR } from './network.ts';
@@ -56,10 +57,12 @@ export class ControlPlane {
   /** Starts kube-proxy, which routes Service addresses to Pods. */
   async startProxy(nodeName: string): Promise<void> {
     const kubeconfig = await this.writeKubeconfig('system:kube-proxy');
+    const needsGate = isBefore(await serverVersion(this.#cluster), '1.31');
     const configuration = {
       apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
       kind: 'KubeProxyConfiguration',
       mode: 'nftables',
+      featureGates: needsGate ? { NFTablesProxyMode: true } : {},
       clusterCIDR: CLUSTER_CIDR,
       hostnameOverride: nodeName,
       clientConnection: { kubeconfig },

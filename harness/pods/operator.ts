@@ -60,3 +60,23 @@ export async function revocations(world: World, count: number): Promise<Line[]> 
     count,
   );
 }
+
+/** Kills the container of the leading operator. Then deletes its Pod, because a new Pod starts without a backoff. */
+export async function killOperator(world: World): Promise<void> {
+  const leader = await eventually('a leading operator', async () => {
+    const identity = (await world.lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
+    const pods = await world.podsOf(component);
+    return pods.find((name) => identity.startsWith(name));
+  });
+  await world.kubectl('wait', 'pod', leader, '--for', 'condition=Ready', '--timeout', '150s');
+  await world.killContainer(leader);
+  await world.deletePod(leader);
+}
+
+/** Returns the metrics of the leading operator. */
+export async function operatorMetrics(world: World): Promise<string> {
+  const pod = await leadingOperator(world);
+  const port = await world.kubectl('get', 'pod', pod, '-o', 'jsonpath={..ports[0].containerPort}');
+  const script = `fetch('http://127.0.0.1:${port.trim()}/metrics').then((one) => one.text()).then(console.log)`;
+  return world.kubectl('exec', pod, '--', 'node', '-e', script);
+}

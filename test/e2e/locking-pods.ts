@@ -15,7 +15,10 @@ export const RECIPES = join(root, 'examples/pod-locks');
 /** This file exists in a container after `finish` was called for its Pod. */
 export const FINISHED_FILE = '/dev/shm/finished';
 /** A shell command that runs until the test calls `finish`. Tests therefore do not depend on the machine's speed. */
-const UNTIL_FINISHED = `until [ -e ${FINISHED_FILE} ]; do sleep 0.2; done`;
+export const UNTIL_FINISHED = `until [ -e ${FINISHED_FILE} ]; do sleep 0.2; done`;
+const FAILED_FILE = '/dev/shm/failed';
+/** A shell command that fails if the test has called `fail`. */
+export const EXIT_STATUS = `[ ! -e ${FAILED_FILE} ]`;
 /** Longer than any test may take, so no release can be caused by the end of the grace period. */
 const GRACE_SECONDS = 600;
 
@@ -32,9 +35,9 @@ interface KubernetesEvent {
 }
 
 /** Installs the chart for all namespaces, as in the manual. The shared ClusterRoles and PriorityClass are left out. */
-export async function installPodLocks(world: World): Promise<void> {
+export async function installPodLocks(world: World, ...flags: readonly string[]): Promise<void> {
   const values = 'operator.podLocks=true,rbac.roles=false,operator.priorityClass.create=false';
-  const options = ['--set', values, '--wait', '--timeout', '150s'];
+  const options = ['--set', values, ...flags, '--wait', '--timeout', '150s'];
   await helm(
     world,
     'install',
@@ -47,11 +50,12 @@ export async function installPodLocks(world: World): Promise<void> {
 }
 
 /** Applies a recipe. Only its image and its timing are replaced. */
-export async function applyRecipe(world: World, file: string): Promise<void> {
+export async function applyRecipe(world: World, file: string, maxWait?: string): Promise<void> {
   const { kubectl, kubeconfig, python } = world.surroundings;
   const text = (await readFile(join(RECIPES, file), 'utf8'))
     .replaceAll('docker.io/library/busybox:1.37', python)
     .replaceAll('sleep 15', UNTIL_FINISHED)
+    .replace(/(?<=max-wait: )\w+/, (printed) => maxWait ?? printed)
     .replace(/(?<=terminationGracePeriodSeconds: )\d+/, String(GRACE_SECONDS));
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-recipe-'));
   const path = join(directory.path, file);
@@ -139,7 +143,7 @@ export function untilTurn(
 }
 
 /** Ends the command `UNTIL_FINISHED` in a running Pod. */
-export async function finish(world: World, { metadata }: Pod): Promise<void> {
+export async function finish(world: World, { metadata }: Pick<Pod, 'metadata'>): Promise<void> {
   const { name, namespace } = metadata;
   // The container may exit before `touch` does, which kills `touch`.
   await world
@@ -147,6 +151,13 @@ export async function finish(world: World, { metadata }: Pod): Promise<void> {
     .catch((error: unknown) => {
       if (!String(error).includes('exit code 137')) throw error;
     });
+}
+
+/** Like `finish`, but the command `EXIT_STATUS` then fails. */
+export async function fail(world: World, pod: Pick<Pod, 'metadata'>): Promise<void> {
+  const { name, namespace } = pod.metadata;
+  await world.kubectl('exec', '-n', namespace, name, '--', 'touch', FAILED_FILE);
+  await finish(world, pod);
 }
 
 export async function eventsIn(

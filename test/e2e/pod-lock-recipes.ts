@@ -1,20 +1,25 @@
 /** The tests of the recipes in examples/pod-locks. */
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { helm } from '../../harness/pods/operator.ts';
+import { helm, operatorMetrics } from '../../harness/pods/operator.ts';
 import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
+import { expectTimeout } from './locking-jobs.ts';
 import {
   applyRecipe,
+  createLockingPod,
+  EXIT_STATUS,
+  fail,
   finish,
   podsOfLock,
   RECIPES,
+  UNTIL_FINISHED,
   untilTurn,
   untilWaitsFor,
 } from './locking-pods.ts';
 
 export async function testCronJobs(world: World): Promise<void> {
-  await applyRecipe(world, 'cronjobs.yaml');
+  await applyRecipe(world, 'cronjobs.yaml', '10m');
   const { running, gated } = await untilTurn(world, 'database', { running: 1, gated: 1 });
   const [first] = running;
   await untilWaitsFor(world, gated[0], first);
@@ -33,6 +38,42 @@ export async function testCronJobs(world: World): Promise<void> {
   const [third] = (await untilTurn(world, 'database', { running: 1, gated: 0 })).running;
   expect(third.metadata.name).toMatch(/^manual-/);
   await finish(world, third);
+}
+
+/** @param home - the namespace of the operator */
+export async function testSkippedRun(world: World, home: World): Promise<void> {
+  await createLockingPod(world, 'restore', 'database');
+  const [holder] = (await untilTurn(world, 'database', { running: 1, gated: 0 })).running;
+  await applyRecipe(world, 'cronjobs.yaml');
+  await world.kubectl('create', 'job', 'manual', '--from', 'cronjob/vacuum');
+  const jobs = (): Promise<string> => world.kubectl('get', 'jobs', '-o', 'name');
+  const status = async (): Promise<object> => {
+    const path = world.path('/apis/batch/v1', 'cronjobs/vacuum');
+    return (await world.client.expect<{ status: object }>('GET', path)).status;
+  };
+  await eventually('a scheduled run', async () => 'lastScheduleTime' in (await status()));
+  await world.kubectl('patch', 'cronjob', 'vacuum', '-p', '{"spec":{"suspend":true}}');
+  await expectTimeout(world, 'manual', 'lock database, held by Pod restore');
+
+  await eventually('the end of the run', async () => !('active' in (await status())));
+  const [event] = await eventually('an Event of the CronJob', async () =>
+    /RunSkipped .*/.exec(await world.kubectl('events', '--for', 'cronjob/vacuum')),
+  );
+  expect(event).toMatch(/skipped Job vacuum-\d+: .* lock database, held by Pod restore/);
+  expect((await jobs()).trim()).toMatch(/^job.batch\/backup-\d+\njob.batch\/manual$/);
+  expect(await status()).not.toHaveProperty('lastSuccessfulTime');
+  const metrics = await operatorMetrics(home);
+  expect(metrics).toMatch(/^leasehold_job_lock_timeouts_total\{.*outcome="skipped".*\} [1-9]/m);
+  expect(metrics).toMatch(
+    new RegExp(`^leasehold_cronjob_consecutive_skips.*"${world.namespace}".* [1-9]`, 'm'),
+  );
+
+  await world.kubectl('patch', 'cronjob', 'backup', '-p', '{"spec":{"suspend":true}}');
+  await untilTurn(world, 'database', { running: 1, gated: 1 });
+  await finish(world, holder);
+  const [next] = (await untilTurn(world, 'database', { running: 1, gated: 0 })).running;
+  expect(next.metadata.name).toMatch(/^backup-/);
+  await finish(world, next);
 }
 
 export async function testBackups(world: World): Promise<void> {
@@ -99,9 +140,22 @@ export async function testMigrationHook(world: World): Promise<void> {
     });
   await untilBatchesAfter(0);
 
-  await helm(world, 'upgrade', ...options);
-  const [hook = ''] = await world.podsOf('job-name=shop-migration');
-  const [migration = { from: 0, until: Infinity }] = await runsOf(world, hook);
+  const command = `migration.command=echo attempt; echo started; ${UNTIL_FINISHED}; echo finished; ${EXIT_STATUS}`;
+  const failOnce = async (): Promise<void> => {
+    for (const [index, end] of [fail, finish].entries()) {
+      const lines = await world.logs.until(
+        'an attempt',
+        ({ text }) => text === 'attempt',
+        index + 1,
+      );
+      await end(world, { metadata: { name: lines[index]?.pod ?? '', namespace: world.namespace } });
+    }
+  };
+  await Promise.all([helm(world, 'upgrade', ...options, '--set-literal', command), failOnce()]);
+  const hooks = world.logs.lines.filter(({ text }) => text === 'attempt');
+  const attempts = (await Promise.all(hooks.map(({ pod }) => runsOf(world, pod)))).flat();
+  expect(attempts).toHaveLength(2);
+  const migration = { from: attempts[0]?.from ?? 0, until: attempts[1]?.until ?? Infinity };
   const batches = await untilBatchesAfter(migration.until);
   expect(batches.filter(({ until }) => until <= migration.from)).not.toEqual([]);
   expect(

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readPage } from '../../harness/docs/tables.ts';
 import { runCommand } from '../../harness/node/command.ts';
-import { helm, helmPath } from '../../harness/pods/operator.ts';
+import { helm, helmPath, killOperator } from '../../harness/pods/operator.ts';
 import { lineOf } from '../../harness/pods/pod-logs.ts';
 import { writePlugin } from '../../harness/pods/quickstart.ts';
 import { World } from '../../harness/pods/world.ts';
@@ -33,8 +33,9 @@ import {
   testStuckHolders,
   testUnwritableLocks,
 } from './pod-lock-mistakes.ts';
-import { testBackups, testCronJobs, testMigrationHook, testSingleton } from './pod-lock-recipes.ts';
+import { testBackups, testSingleton } from './pod-lock-recipes.ts';
 import { expectDisjoint, LONG_TTL, turnsIn, type Turn } from './succession.ts';
+import { inWorld } from './use-world.ts';
 
 /** The namespace of the operator, which all tests share. */
 let home: World;
@@ -49,27 +50,7 @@ afterAll(async () => {
   await home.end();
 });
 
-/** Gives a test its own namespace. `useWorld` does not support concurrent tests. */
-function inWorld(body: (world: World) => Promise<void>): () => Promise<void> {
-  return async () => {
-    const world = await World.create();
-    try {
-      await body(world);
-    } finally {
-      await world.end();
-    }
-  };
-}
-
 describe.concurrent('Pod locks', () => {
-  test(
-    'two CronJobs and a manual run take turns, and a waiting Pod names the holder',
-    inWorld(testCronJobs),
-  );
-  test(
-    'a migration in a Helm hook excludes an application that uses the library',
-    inWorld(testMigrationHook),
-  );
   test('at most two backups run across three namespaces', inWorld(testBackups));
   test(
     "a Deployment's Pod starts only after its predecessor has shut down",
@@ -162,18 +143,6 @@ describe.concurrent('a message names a fix that works', () => {
   test('for a rolling update that waits for itself', inWorld(testRolloutRemedies));
 });
 
-/** Kills the container of the leading operator. Then deletes its Pod, because a new Pod starts without a backoff. */
-async function killOperator(): Promise<void> {
-  const leader = await eventually('a leading operator', async () => {
-    const identity = (await home.lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
-    const pods = await home.podsOf('app.kubernetes.io/component=operator');
-    return pods.find((name) => identity.startsWith(name));
-  });
-  await home.kubectl('wait', 'pod', leader, '--for', 'condition=Ready', '--timeout', '150s');
-  await home.killContainer(leader);
-  await home.deletePod(leader);
-}
-
 test(
   'Jobs and a library client never overlap while the operator is killed repeatedly, and their fencing tokens grow',
   inWorld(async (world) => {
@@ -197,7 +166,7 @@ test(
         const { ungated } = await podsOfLock(world, 'shared');
         return ungated.length > 0;
       });
-      await killOperator();
+      await killOperator(home);
     }
     await world.kubectl(
       'wait',

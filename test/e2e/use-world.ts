@@ -16,3 +16,15 @@ export function useWorld(): () => World {
     return world;
   };
 }
+
+/** Gives a test its own namespace. `useWorld` does not support concurrent tests. */
+export function inWorld(body: (world: World) => Promise<void>): () => Promise<void> {
+  return async () => {
+    const world = await World.create();
+    try {
+      await body(world);
+    } finally {
+      await world.end();
+    }
+  };
+}

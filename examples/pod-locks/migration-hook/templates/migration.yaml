@@ -7,13 +7,18 @@ metadata:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
-  backoffLimit: 0
+  backoffLimit: 2
   template:
     metadata:
       labels:
         app: {{ .Release.Name }}
         # The operator takes the lock, so the migration needs no permissions.
         leasehold.dev/lock: database
+      annotations:
+        # Keeps the lock between retries, so that the application waits for the last attempt.
+        leasehold.dev/scope: job
+        # Less than Helm's --timeout, so that the migration cannot start after Helm has given up.
+        leasehold.dev/max-wait: 4m
     spec:
       # Optional on Kubernetes 1.36 and later, where leasehold's chart adds the gate.
       schedulingGates: [{ name: leasehold.dev/lock }]
