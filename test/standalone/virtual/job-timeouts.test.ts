@@ -79,6 +79,18 @@ describe('a Job with max-wait', () => {
     expect(world.ungated()).toEqual(['job-1']);
   });
 
+  test('of 0s gets the lock of a crashed process that has blocked an earlier Job', async () => {
+    const app = world.process('app', '');
+    await world.time.settled(app.leasehold.lock('database').acquire());
+    world.crash(app);
+    await submit(NO_WAIT, {}, 'earlier');
+    expect(world.conditionsOf('earlier')).toEqual(['FailureTarget']);
+    await world.remove('earlier-1');
+    await world.time.advance(60_000);
+    await submit(NO_WAIT);
+    expect(world.ungated()).toEqual(['job-1']);
+  });
+
   test('times out in a paused lock', async () => {
     await world.resizeTo('database', 0);
     await submit(NO_WAIT);

@@ -91,8 +91,9 @@ export class LockReconciler {
     this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
   }
 
-  /** Whether no Pod holds or requests the lock. */
+  /** Whether no Pod holds or requests the lock, and no process must be watched. */
   get isIdle(): boolean {
+    if (this.#processes.hasBlockers(this.#record)) return false;
     return !this.#deps.waiting.has(this.#lock) && !hasPods(this.#record);
   }
 
@@ -134,7 +135,10 @@ export class LockReconciler {
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
     // A queued Pod whose label was edited still waits for this lock.
     const hasQueuedPods = this.#record?.queue.some(podOfEntry) ?? false;
-    const isAwaited = hasQueuedPods || this.#deps.waiting.has(this.#lock);
+    const isAwaited =
+      hasQueuedPods ||
+      this.#deps.waiting.has(this.#lock) ||
+      this.#processes.hasBlockers(this.#record);
     const requeueAt = Math.min(
       this.#requeueAt,
       this.#ends.nextDeadline(this.#record, this.#jobs.keptEntries(this.#record)),
@@ -209,6 +213,7 @@ export class LockReconciler {
     const record = this.#record;
     const isBlocked = this.#isDone && record === loaded;
     const expired = due.filter((pod) => isBlocked || this.#timeouts.isOverdue(pod));
+    if (expired.length > 0) this.#processes.markBlockers(record);
     const expire = (pod: WaitingPod): Promise<void> => {
       const holders =
         record && this.#deps.access.mayInspect(pod, record) ? `, ${holdersText(record)}` : '';

@@ -87,7 +87,8 @@ export class PodLockController implements Controller<NamespacedName> {
     for (const lock of [before, after]) {
       if (!lock) continue;
       const pods = [...lock.holders, ...lock.queue].flatMap(({ pod }) => pod ?? []);
-      if (pods.length > 0 || this.#waiting.has(lock)) this.#add(lock);
+      if (pods.length > 0 || this.#waiting.has(lock) || this.#reconcilers.has(keyOfName(lock)))
+        this.#add(lock);
       // Also reconcile the lock that each Pod now requests. If a Pod's label was edited, the Pod can join the new lock
       // only after it has left this lock.
       for (const { uid } of pods) this.#add(awaitedLock(lockingPods.get(uid)));

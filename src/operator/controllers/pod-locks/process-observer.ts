@@ -21,6 +21,8 @@ export class ProcessObserver {
   readonly #followed: FollowedSessions;
   /** When each entry was first seen, by attempt id. */
   #since = new Map<string, number>();
+  /** The attempt ids of the processes behind which a Job has timed out. */
+  #blockers = new Set<string>();
 
   /** @param onDeath - called when a session has died, or has abandoned an attempt */
   constructor(deaths: DeathDetector, clock: Clock, lock: string, onDeath: () => void) {
@@ -35,16 +37,28 @@ export class ProcessObserver {
   }
 
   /**
+   * Must be called when a Job times out. A `max-wait` can be too short to detect a death, so these processes must be
+   * watched until they leave. Otherwise a dead one would also block every later Job.
+   */
+  markBlockers(record: LockRecord | undefined): void {
+    this.#blockers = new Set(processEntries(record).map(({ id }) => id));
+  }
+
+  hasBlockers(record: LockRecord | undefined): boolean {
+    return (
+      this.#blockers.size > 0 && processEntries(record).some(({ id }) => this.#blockers.has(id))
+    );
+  }
+
+  /**
    * Watches the sessions of the processes in the record.
    *
-   * @param record - undefined if no Pod waits
+   * @param record - undefined if no Pod waits, and no blocker remains
    * @returns when to call this method again, even if nothing changes
    */
   observe(record: LockRecord | undefined): number {
     const now = this.#clock.now();
-    const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])].filter(
-      (entry) => entry.version <= FORMAT_VERSION && !podOfEntry(entry),
-    );
+    const entries = processEntries(record);
     this.#since = new Map(entries.map(({ id }) => [id, this.#since.get(id) ?? now]));
     const untilObserved = ({ id }: Entry): number =>
       (this.#since.get(id) ?? now) + OBSERVE_AFTER_MS - now;
@@ -59,4 +73,10 @@ export class ProcessObserver {
   stop(): void {
     this.#followed.stop();
   }
+}
+
+function processEntries(record: LockRecord | undefined): Entry[] {
+  return [...(record?.holders ?? []), ...(record?.queue ?? [])].filter(
+    (entry) => entry.version <= FORMAT_VERSION && !podOfEntry(entry),
+  );
 }
