@@ -70,15 +70,20 @@ export class MixedCluster implements AsyncDisposable {
   readonly #lockServers: Program[] = [];
   #server: Program | undefined;
 
-  private constructor(directory: string) {
+  private constructor(directory: string, kubeconfig = join(directory, 'kubeconfig')) {
     this.directory = directory;
-    this.kubeconfig = join(directory, 'kubeconfig');
+    this.kubeconfig = kubeconfig;
   }
 
   static async begin(server: Version): Promise<MixedCluster> {
     const cluster = new MixedCluster(await mkdtemp(join(tmpdir(), 'leasehold-party-')));
     await cluster.serve(server);
     return cluster;
+  }
+
+  /** Uses an API server that the caller has started. */
+  static async on(kubeconfig: string): Promise<MixedCluster> {
+    return new MixedCluster(await mkdtemp(join(tmpdir(), 'leasehold-party-')), kubeconfig);
   }
 
   /** Starts or restarts the API server with this version, keeping the stored state. */

@@ -19,12 +19,13 @@ export const RELEASES = {
   '22013ae2d0fb': {
     build: ['scripts/build.ts'],
     // This version has no sidecar. It also stores neither the previous leader of an election nor the clients of a lock
-    // server, and `handover` tests those two records.
-    without: ['sidecar', 'handover'],
+    // server, and `handover` tests those two records. `job-locks` starts a real API server, so it runs only for the
+    // first version and for those with Pod locks.
+    without: ['sidecar', 'handover', 'job-locks'],
   },
   b5bcb80423be: {
     build: ['scripts/build.ts'],
-    without: [],
+    without: ['job-locks'],
   },
   '0a7593e4966a': {
     build: ['scripts/build.ts'],
