@@ -295,7 +295,10 @@ export class LockReconciler {
     // Older clients grant a paused lock, unless it is a semaphore. A Job must go on, or the lock never drains.
     if (isLockPaused(record.resized) && !podOfEntry(entry)?.hasJoined) return;
     if (this.#context.jobLocks && lacksJobToken(entry)) return;
-    if (!(await this.#timeouts.begin(pod))) return this.#requeueBy(clock.now() + JOB_RECHECK_MS);
+    if (!(await this.#timeouts.begin(pod))) {
+      this.#requeueBy(clock.now() + JOB_RECHECK_MS);
+      return;
+    }
     // The entry that created the lock has no token. Like a client, use the version that shows the entry.
     const fence = (entry.fence ?? record.version) * FENCE_SCALE;
     const ungated = await ungate(requests, pod, fence);
