@@ -91,8 +91,9 @@ export class LockReconciler {
     this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
   }
 
-  /** Whether no Pod holds or requests the lock. */
+  /** Whether no Pod holds or requests the lock, and no process must be watched. */
   get isIdle(): boolean {
+    if (this.#processes.hasBlockers(this.#record)) return false;
     return !this.#deps.waiting.has(this.#lock) && !hasPods(this.#record);
   }
 
@@ -134,7 +135,10 @@ export class LockReconciler {
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
     // A queued Pod whose label was edited still waits for this lock.
     const hasQueuedPods = this.#record?.queue.some(podOfEntry) ?? false;
-    const isAwaited = hasQueuedPods || this.#deps.waiting.has(this.#lock);
+    const isAwaited =
+      hasQueuedPods ||
+      this.#deps.waiting.has(this.#lock) ||
+      this.#processes.hasBlockers(this.#record);
     const requeueAt = Math.min(
       this.#requeueAt,
       this.#ends.nextDeadline(this.#record, this.#jobs.keptEntries(this.#record)),
@@ -209,6 +213,7 @@ export class LockReconciler {
     const record = this.#record;
     const isBlocked = this.#isDone && record === loaded;
     const expired = due.filter((pod) => isBlocked || this.#timeouts.isOverdue(pod));
+    if (expired.length > 0) this.#processes.markBlockers(record);
     const expire = (pod: WaitingPod): Promise<void> => {
       const holders =
         record && this.#deps.access.mayInspect(pod, record) ? `, ${holdersText(record)}` : '';
@@ -290,7 +295,10 @@ export class LockReconciler {
     // Older clients grant a paused lock, unless it is a semaphore. A Job must go on, or the lock never drains.
     if (isLockPaused(record.resized) && !podOfEntry(entry)?.hasJoined) return;
     if (this.#context.jobLocks && lacksJobToken(entry)) return;
-    if (!(await this.#timeouts.begin(pod))) return this.#requeueBy(clock.now() + JOB_RECHECK_MS);
+    if (!(await this.#timeouts.begin(pod))) {
+      this.#requeueBy(clock.now() + JOB_RECHECK_MS);
+      return;
+    }
     // The entry that created the lock has no token. Like a client, use the version that shows the entry.
     const fence = (entry.fence ?? record.version) * FENCE_SCALE;
     const ungated = await ungate(requests, pod, fence);
