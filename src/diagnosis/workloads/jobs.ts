@@ -21,7 +21,7 @@ export function jobProblem(
   const { parallelism = 1, managedBy = JOB_CONTROLLER } = objectAtPath(object, path);
   const tooParallel = request.scope && parallelismProblem(request, Number(parallelism), path);
   if (tooParallel) return tooParallel;
-  if (request.maxWait && managedBy !== JOB_CONTROLLER) {
+  if (request.maxWaitSeconds !== undefined && managedBy !== JOB_CONTROLLER) {
     return bad(
       'job-managed-by',
       'leasehold.dev/max-wait works only with the built-in Job controller',

@@ -1,4 +1,5 @@
 import { list, objectAt, text, type Json } from '../../util/lenient-json.ts';
+import { LOCK_LABEL, MAX_WAIT_ANNOTATION, ON_TIMEOUT_ANNOTATION } from './request.ts';
 
 /** The condition of a Job with `max-wait` that got its lock. Such a Job never times out. */
 export const ACQUIRED_CONDITION = 'leasehold.dev/LockAcquired';
@@ -23,6 +24,11 @@ export interface LockingJob extends OwnerRef {
   /** False if the Job is finishing, finished, suspended or being deleted. */
   readonly isActive: boolean;
   readonly hasBegun: boolean;
+  /**
+   * What the Pod template asks for; undefined without `max-wait`. The annotations of a Pod do not suffice: the permission
+   * to edit a Pod must not allow ending its Job.
+   */
+  readonly onTimeout: 'fail' | 'skip' | undefined;
   /** The CronJob that has scheduled this Job. Undefined for a manual run. */
   readonly cronJob: OwnerRef | undefined;
 }
@@ -50,8 +56,16 @@ export function lockingJob(job: unknown): LockingJob {
       spec.suspend !== true &&
       text(metadata.deletionTimestamp) === '',
     hasBegun: has(ACQUIRED_CONDITION) || Number(status.succeeded) > 0,
+    onTimeout: onTimeoutOf(objectAt(objectAt(spec, 'template'), 'metadata')),
     cronJob: isScheduled ? controllerOf(metadata, 'CronJob') : undefined,
   };
+}
+
+function onTimeoutOf(template: Json): LockingJob['onTimeout'] {
+  const annotations = objectAt(template, 'annotations');
+  if (!(LOCK_LABEL in objectAt(template, 'labels') && MAX_WAIT_ANNOTATION in annotations))
+    return undefined;
+  return annotations[ON_TIMEOUT_ANNOTATION] === 'skip' ? 'skip' : 'fail';
 }
 
 export function controllerOf(metadata: Json, kind: 'Job' | 'CronJob'): OwnerRef | undefined {

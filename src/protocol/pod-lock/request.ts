@@ -20,7 +20,7 @@ const AT_MOST_ANNOTATION = 'leasehold.dev/at-most';
 export const LOCK_NAMESPACE_ANNOTATION = 'leasehold.dev/lock-namespace';
 const SCOPE_ANNOTATION = 'leasehold.dev/scope';
 export const MAX_WAIT_ANNOTATION = 'leasehold.dev/max-wait';
-const ON_TIMEOUT_ANNOTATION = 'leasehold.dev/on-timeout';
+export const ON_TIMEOUT_ANNOTATION = 'leasehold.dev/on-timeout';
 /** The fencing token. The operator sets it in the same write that removes the gate. */
 export const FENCE_ANNOTATION = 'leasehold.dev/fence';
 
@@ -41,8 +41,8 @@ export interface PodLockRequest extends JobOptions {
 interface JobOptions {
   /** Set if the Pod's Job holds the lock, across retries and parallel Pods. */
   readonly scope?: 'job';
-  /** How long the Job may wait for its first grant, and what happens to it then. */
-  readonly maxWait?: { readonly seconds: number; readonly onTimeout: 'fail' | 'skip' };
+  /** How long the Job may wait for its first grant. */
+  readonly maxWaitSeconds?: number;
 }
 
 export interface InvalidRequest {
@@ -134,13 +134,13 @@ function parseJobOptions(
   }
   return {
     ...(scope === 'job' && { scope }),
-    ...(seconds !== undefined && { maxWait: { seconds, onTimeout } }),
+    ...(seconds !== undefined && { maxWaitSeconds: seconds }),
   };
 }
 
 /** Whether the request works only for the Pod of a Job, and with the chart value `operator.jobLocks`. */
-export function hasJobOptions({ scope, maxWait }: PodLockRequest): boolean {
-  return scope !== undefined || maxWait !== undefined;
+export function hasJobOptions({ scope, maxWaitSeconds }: PodLockRequest): boolean {
+  return scope !== undefined || maxWaitSeconds !== undefined;
 }
 
 export const NOT_A_JOB: InvalidRequest = {

@@ -16,6 +16,16 @@ interface Job {
 
 export const SCOPE = { scope: 'job' };
 
+export function templateMetadata(options: Job['options']): object {
+  const annotations = Object.entries(options).map(
+    ([key, value]) => [`leasehold.dev/${key}`, value] as const,
+  );
+  return {
+    labels: { 'leasehold.dev/lock': 'database' },
+    annotations: Object.fromEntries(annotations),
+  };
+}
+
 export function refused(status: number, reason: string): Outcome<never> {
   return { kind: 'refused', status, reason, message: reason, causes: [], retryAfter: undefined };
 }
@@ -49,7 +59,12 @@ export class JobLockWorld extends PodRemedyWorld {
       resourceVersion,
       ...more,
     };
-    const job = { metadata, spec, status: { conditions: [] }, options };
+    const job = {
+      metadata,
+      spec: { ...spec, template: { metadata: templateMetadata(options) } },
+      status: { conditions: [] },
+      options,
+    };
     this.jobs.set(name, job);
     return job;
   }
@@ -60,10 +75,7 @@ export class JobLockWorld extends PodRemedyWorld {
       const { metadata: job, options } = must(this.jobs.get(name.replace(/-[^-]*$/, '')));
       const metadata = {
         name,
-        labels: { 'leasehold.dev/lock': 'database' },
-        annotations: Object.fromEntries(
-          Object.entries(options).map(([key, value]) => [`leasehold.dev/${key}`, value]),
-        ),
+        ...templateMetadata(options),
         ownerReferences: [
           { apiVersion: 'batch/v1', kind: 'Job', name: job.name, uid: job.uid, controller: true },
         ],

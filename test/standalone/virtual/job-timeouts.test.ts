@@ -91,6 +91,16 @@ describe('a Job with max-wait', () => {
     expect(world.ungated()).toEqual(['job-1']);
   });
 
+  test('only on its Pod is not written to, and gets its lock', async () => {
+    await world.gated('holder');
+    await submit({});
+    await world.editPod('job-1', { annotations: { 'leasehold.dev/max-wait': '0s' } });
+    await world.time.advance(60_000);
+    await world.remove('holder');
+    expect(world.ungated()).toEqual(['job-1']);
+    expect(world.conditionsOf('job')).toEqual([]);
+  });
+
   test('times out in a paused lock', async () => {
     await world.resizeTo('database', 0);
     await submit(NO_WAIT);

@@ -4,6 +4,9 @@ import type { Requests } from '../../../kube/transport/transport.ts';
 import { lockingJob, type LockingJob } from '../../../protocol/pod-lock/job.ts';
 import { POD_LOCK_FIELD_MANAGER } from '../../../protocol/pod-lock/locking-pod.ts';
 
+/** Jobs are not watched, so a Pod that its Job's state holds back is checked again after this time. */
+export const JOB_RECHECK_MS = 5_000;
+
 type JobName = Pick<LockingJob, 'namespace' | 'name' | 'uid'>;
 
 export interface ReadJob extends LockingJob {

@@ -20,7 +20,7 @@ const OVERDUE_MS = 30_000;
 interface Wait {
   /** `max-wait` after the operator first saw the Pod. It depends on no wall clock. */
   readonly latest: number;
-  /** Infinity once the Job is known to have begun. */
+  /** Infinity once it is known that the Job cannot time out. */
   deadline: number;
 }
 
@@ -47,7 +47,11 @@ export class JobTimeouts {
     this.#scannedAt = now;
     const due: WaitingPod[] = [];
     for (const { pod } of arrivals) {
-      if (!pod.request.maxWait || pod.otherGates.length > 0 || this.#waits.has(jobKey(pod)))
+      if (
+        pod.request.maxWaitSeconds === undefined ||
+        pod.otherGates.length > 0 ||
+        this.#waits.has(jobKey(pod))
+      )
         continue;
       const latest = now + maxWaitMs(pod);
       const wait = previous.get(jobKey(pod)) ?? {
@@ -76,12 +80,13 @@ export class JobTimeouts {
   /** Must succeed before a Pod is ungated. Returns false if its Job has timed out, or is otherwise inactive. */
   async begin(pod: LockingPod): Promise<boolean> {
     const { requests, clock, report, jobLocks } = this.#context;
-    if (!jobLocks || !pod.request?.maxWait) return true;
+    if (!jobLocks || pod.request?.maxWaitSeconds === undefined) return true;
     const message = `the Job got lock ${pod.request.name.original}`;
     const condition = { type: ACQUIRED_CONDITION, reason: 'LockAcquired', message };
     for (let attempt = 1; ; attempt += 1) {
       const job = await this.#read(pod);
       if (!job?.isActive) return false;
+      if (job.onTimeout === undefined) return true;
       if (
         job.hasBegun ||
         isStored(await addCondition(requests, job, condition, clock.wall()), job, attempt)
@@ -103,7 +108,7 @@ export class JobTimeouts {
     const condition = { type: 'FailureTarget', reason: TIMEOUT_REASON, message };
     let job = await this.#read(pod);
     for (let attempt = 1; this.#confirmDeadline(pod, job) && job; attempt += 1) {
-      const isSkipped = pod.request.maxWait?.onTimeout === 'skip' && job.cronJob !== undefined;
+      const isSkipped = job.onTimeout === 'skip' && job.cronJob !== undefined;
       const written = await (isSkipped
         ? deleteJob(requests, job)
         : addCondition(requests, job, condition, clock.wall()));
@@ -124,7 +129,7 @@ export class JobTimeouts {
     if (!job?.isActive) {
       // The Pod is about to be deleted, unless a suspended Job is resumed first.
       wait.deadline = now + OVERDUE_MS;
-    } else if (job.hasBegun || this.#hasUngatedSibling(pod)) {
+    } else if (job.hasBegun || job.onTimeout === undefined || this.#hasUngatedSibling(pod)) {
       wait.deadline = Infinity;
     } else {
       // The first estimate used the operator's wall clock, which may be ahead of the API server's.
@@ -160,7 +165,7 @@ function jobKey({ namespace, ownerJob }: LockingPod): string {
 }
 
 function maxWaitMs({ request }: WaitingPod): number {
-  return (request.maxWait?.seconds ?? Infinity) * 1_000;
+  return (request.maxWaitSeconds ?? Infinity) * 1_000;
 }
 
 function remainingMs(pod: WaitingPod, wall: number): number {

@@ -10,16 +10,9 @@ import {
   enqueuedLease,
   freePlaces,
   mayEnqueue,
-  type Newcomer,
 } from '../../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
-import {
-  jobHolds,
-  lacksJobToken,
-  leaseWithJobToken,
-  mayJoin,
-  type JobHold,
-} from '../../../protocol/pod-lock/job-hold.ts';
+import { lacksJobToken } from '../../../protocol/pod-lock/job-hold.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
 import { settle, type Settlement } from '../../../protocol/settle.ts';
@@ -28,8 +21,9 @@ import { keyOfName, type NamespacedName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import type { NamespacedPod } from '../../events/report.ts';
 import { HoldEnds } from './hold-ends.ts';
-import { readJob } from './job-api.ts';
+import { JOB_RECHECK_MS } from './job-api.ts';
 import { JobHolds } from './job-holds.ts';
+import { JobJoins } from './job-joins.ts';
 import { JobTimeouts } from './job-timeouts.ts';
 import { KnownRecord } from './known-record.ts';
 import type { LockAccess } from './lock-access.ts';
@@ -39,12 +33,7 @@ import type { PodSessions } from './pod-sessions.ts';
 import { ProcessObserver } from './process-observer.ts';
 import { UngateCheck } from './ungate-check.ts';
 import { holdersText, lockText } from './wait-text.ts';
-import type { Arrival, WaitingPods } from './waiting-pods.ts';
-
-/** The most Pods that join their Job in one write. The guard's cost grows with each new entry. */
-const MAX_JOINS = 8;
-/** Jobs are not watched, so a Pod that its Job's state holds back is checked again after this time. */
-const JOB_RECHECK_MS = 5_000;
+import type { WaitingPods } from './waiting-pods.ts';
 
 export interface ReconcilerDeps {
   readonly waiting: WaitingPods;
@@ -71,6 +60,7 @@ export class LockReconciler {
   readonly #ungating: UngateCheck;
   readonly #selector: PodSelector;
   readonly #jobs: JobHolds;
+  readonly #joins: JobJoins;
   readonly #timeouts: JobTimeouts;
   readonly #known: KnownRecord;
   #isDone = true;
@@ -88,6 +78,13 @@ export class LockReconciler {
     this.#known = new KnownRecord(this.#cas, lock.name);
     this.#ungating = new UngateCheck(context);
     this.#selector = new PodSelector(context, { ...deps, ungating: this.#ungating }, lock);
+    this.#joins = new JobJoins(context, {
+      known: this.#known,
+      holds: this.#jobs,
+      selector: this.#selector,
+      sessions: deps.sessions,
+      attempt: (step, pod) => this.#attempt(step, pod),
+    });
     this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
   }
 
@@ -123,7 +120,7 @@ export class LockReconciler {
     }
     const loaded = this.#record;
     const steps = [
-      () => this.#joinJobs(),
+      async () => this.#requeueBy(await this.#joins.run()),
       () => this.#jobs.observe(this.#record),
       () => this.#settle(),
       () => this.#ungateHolders(),
@@ -178,31 +175,6 @@ export class LockReconciler {
       ...[...holders, ...queue].flatMap((entry) => podOfEntry(entry) ?? []),
       ...Array.from(this.#deps.waiting.of(this.#lock), ({ pod }) => pod),
     ].some(({ namespace }) => namespace !== this.#lock.namespace);
-  }
-
-  /** Adds the waiting Pods of each Job that holds the lock as holders. */
-  async #joinJobs(): Promise<void> {
-    if (!this.#context.jobLocks) return;
-    await this.#known.replace(leaseWithJobToken);
-    for (const hold of jobHolds(this.#record)) {
-      const record = this.#record;
-      if (!record || !this.#jobs.acceptsPods(hold)) continue;
-      const selection = await this.#selector.select(MAX_JOINS, (pod) => mayJoin(record, hold, pod));
-      this.#requeueBy(selection.retryAt);
-      const [first] = selection.arrivals;
-      if (first) await this.#attempt(() => this.#join(record, hold, selection.arrivals), first.pod);
-    }
-  }
-
-  async #join(before: LockRecord, hold: JobHold, arrivals: readonly Arrival[]): Promise<void> {
-    this.#requeueBy(this.#context.clock.now() + JOB_RECHECK_MS);
-    const job = await readJob(this.#context.requests, hold.job);
-    if (!job) return;
-    const newcomers = await this.#withSessions(
-      arrivals.slice(0, this.#jobs.freePlaces(before, hold, job)),
-    );
-    if (!(await this.#known.replace((record) => this.#jobs.joined(record, job, newcomers)))) return;
-    for (const { pod } of newcomers) this.#selector.queued(pod);
   }
 
   /**
@@ -312,7 +284,7 @@ export class LockReconciler {
   async #enqueue(): Promise<void> {
     const { arrivals, retryAt } = await this.#selector.next(this.#record);
     this.#requeueBy(retryAt);
-    const newcomers = await this.#withSessions(arrivals);
+    const newcomers = await this.#deps.sessions.newcomers(arrivals);
     const { api, clock } = this.#cas;
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
       const record = this.#known.update(lease);
@@ -333,16 +305,6 @@ export class LockReconciler {
         },
       };
     });
-  }
-
-  #withSessions(arrivals: readonly Arrival[]): Promise<Newcomer[]> {
-    return Promise.all(
-      arrivals.map(async ({ pod, seen }) => ({
-        pod,
-        seen,
-        session: await this.#deps.sessions.sessionFor(pod),
-      })),
-    );
   }
 
   #requeueBy(at: number): void {

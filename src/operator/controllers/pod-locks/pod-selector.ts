@@ -19,7 +19,7 @@ interface SelectorDeps {
   readonly ungating: UngateCheck;
 }
 
-export interface Selection {
+interface Selection {
   readonly arrivals: readonly Arrival[];
   readonly retryAt: number;
 }

@@ -2,11 +2,13 @@ import { isMissing } from '../../../kube/outcome.ts';
 import { errorOf, unlessNotFound } from '../../../kube/status-error.ts';
 import { randomHex } from '../../../protocol/lease-name.ts';
 import { microTime } from '../../../protocol/lease.ts';
+import type { Newcomer } from '../../../protocol/pod-lock/enqueue.ts';
 import { isPodSession, newPodSession } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { sessionKey, sessionOf, type SessionRef } from '../../cache/lock-store.ts';
 import type { Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
+import type { Arrival } from './waiting-pods.ts';
 
 /**
  * How long a Pod's session is kept after the Pod's entry has left the lock. A client may have just read the entry, and
@@ -54,8 +56,14 @@ export class PodSessions {
     });
   }
 
-  /** Returns a session for a new entry of the Pod. */
-  async sessionFor(pod: WaitingPod): Promise<SessionRef> {
+  /** Gives each Pod a session for its new entry. */
+  newcomers(arrivals: readonly Arrival[]): Promise<Newcomer[]> {
+    return Promise.all(
+      arrivals.map(async ({ pod, seen }) => ({ pod, seen, session: await this.#sessionFor(pod) })),
+    );
+  }
+
+  async #sessionFor(pod: WaitingPod): Promise<SessionRef> {
     const { apiOf, clock, random } = this.#context;
     const at = clock.now();
     for (const [key, unused] of this.#unused) {

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
-import { refused } from '../../../standalone/virtual/job-lock-world.ts';
+import { refused, templateMetadata } from '../../../standalone/virtual/job-lock-world.ts';
 
 /** The owner's uid equals its name. */
 export function ownerReferences(kind: 'Job' | 'CronJob', name: string): object[] {
@@ -22,6 +22,7 @@ export class TestJobs {
       annotations: { 'batch.kubernetes.io/cronjob-scheduled-timestamp': 'now' },
       ownerReferences: ownerReferences('CronJob', 'backup'),
     };
-    return { kind: 'done', body: { metadata } as never, serverTime };
+    const template = { metadata: templateMetadata({ 'max-wait': '0s', 'on-timeout': 'skip' }) };
+    return { kind: 'done', body: { metadata, spec: { template } } as never, serverTime };
   }
 }
