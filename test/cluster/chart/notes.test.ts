@@ -20,7 +20,7 @@ test('the notes warn only about an upgrade that turns Pod locks off, and their r
   await using site = await ChartCluster.open();
   await site.cluster.createNamespace('billing');
   const on = readmeArguments();
-  const off = [...on, '--set', 'operator.podLocks=false'];
+  const off = [...on, '--set', 'operator.podLocks=false,operator.jobLocks=false'];
 
   for (const verb of ['install', 'upgrade']) {
     const notes = await site.helm(verb, ...on);
