@@ -33,6 +33,8 @@ export function refused(status: number, reason: string): Outcome<never> {
 /** Serves Jobs, which the embedded API server does not store. The test acts as the Job controller. */
 export class JobLockWorld extends PodRemedyWorld {
   readonly jobs = new Map<string, Job>();
+  /** Further scheduling gates of new Pods. */
+  readonly otherGates: object[] = [];
   #version = 0;
 
   override async operate(): Promise<TestOperator> {
@@ -80,7 +82,10 @@ export class JobLockWorld extends PodRemedyWorld {
           { apiVersion: 'batch/v1', kind: 'Job', name: job.name, uid: job.uid, controller: true },
         ],
       };
-      const spec = { schedulingGates: [GATE], containers: [{ name: 'main', image: 'x' }] };
+      const spec = {
+        schedulingGates: [GATE, ...this.otherGates],
+        containers: [{ name: 'main', image: 'x' }],
+      };
       await this.request({
         method: 'POST',
         path: `/api/v1/namespaces/${job.namespace}/pods`,

@@ -101,6 +101,27 @@ describe('a Job with max-wait', () => {
     expect(world.conditionsOf('job')).toEqual([]);
   });
 
+  test('does not start late after an outage of the operator', async () => {
+    await world.gated('holder');
+    await submit({ 'max-wait': '1m' });
+    operator.stop();
+    await world.time.advance(100_000);
+    await world.runAndFail('holder');
+    await world.operate();
+    expect(world.ungated()).toEqual([]);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
+  test("times out 30 s late behind another controller's gate", async () => {
+    world.job('job', NO_WAIT);
+    world.otherGates.push({ name: 'kueue.x-k8s.io/admission' });
+    await world.podsOfJobs('job-1');
+    await world.time.advance(25_000);
+    expect(world.conditionsOf('job')).toEqual([]);
+    await world.time.advance(10_000);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
   test('times out in a paused lock', async () => {
     await world.resizeTo('database', 0);
     await submit(NO_WAIT);
@@ -138,6 +159,8 @@ describe('a Job with max-wait', () => {
     await world.terminate('job-1');
     await world.podsOfJobs('job-2');
     await world.time.advance(60_000);
+    await world.remove('next');
+    expect(world.ungated()).toEqual(['job-2']);
     expect(world.conditionsOf('job')).toEqual([ACQUIRED]);
   });
 

@@ -1,11 +1,16 @@
 import { isConflict, isMissing, type Outcome } from '../../../kube/outcome.ts';
 import { errorOf } from '../../../kube/status-error.ts';
 import { ACQUIRED_CONDITION, TIMEOUT_REASON } from '../../../protocol/pod-lock/job.ts';
-import type { LockingPod, WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import {
+  isWaiting,
+  type LockingPod,
+  type WaitingPod,
+} from '../../../protocol/pod-lock/locking-pod.ts';
 import { MAX_WAIT_ANNOTATION } from '../../../protocol/pod-lock/request.ts';
 import { spanText } from '../../../util/duration.ts';
 import type { Context } from '../../context.ts';
 import { addCondition, deleteJob, readJob, type ReadJob } from './job-api.ts';
+import { lockText } from './wait-text.ts';
 import type { Arrival } from './waiting-pods.ts';
 
 /** The Job controller updates a Job right after it has created a Pod, so conflicts are normal. */
@@ -13,7 +18,7 @@ const MAX_ATTEMPTS = 4;
 /** The API server truncates `creationTimestamp` to seconds. */
 const TRUNCATION_MS = 1_000;
 const RECHECK_MS = 1_000;
-/** This long after its deadline, a Job times out even if the operator cannot tell whether its lock is taken. */
+/** This long after its deadline, a Job times out even if its lock is free. */
 const OVERDUE_MS = 30_000;
 
 /** The wait of one Job. Times are on the operator's monotonic clock. */
@@ -47,12 +52,7 @@ export class JobTimeouts {
     this.#scannedAt = now;
     const due: WaitingPod[] = [];
     for (const { pod } of arrivals) {
-      if (
-        pod.request.maxWaitSeconds === undefined ||
-        pod.otherGates.length > 0 ||
-        this.#waits.has(jobKey(pod))
-      )
-        continue;
+      if (pod.request.maxWaitSeconds === undefined || this.#waits.has(jobKey(pod))) continue;
       const latest = now + maxWaitMs(pod);
       const wait = previous.get(jobKey(pod)) ?? {
         latest,
@@ -87,6 +87,10 @@ export class JobTimeouts {
       const job = await this.#read(pod);
       if (!job?.isActive) return false;
       if (job.onTimeout === undefined) return true;
+      if (isWaiting(pod) && this.#isTooLate(pod, job)) {
+        await this.expire(pod, `${lockText(pod)}, which was not granted in time`);
+        return false;
+      }
       if (
         job.hasBegun ||
         isStored(await addCondition(requests, job, condition, clock.wall()), job, attempt)
@@ -119,6 +123,12 @@ export class JobTimeouts {
       }
       job = after;
     }
+  }
+
+  /** After an outage of the operator, a grant may come long after the Job's user has given up. */
+  #isTooLate(pod: WaitingPod, { hasBegun, serverTime = 0 }: ReadJob): boolean {
+    const isOverdue = remainingMs(pod, serverTime - OVERDUE_MS) === 0;
+    return isOverdue && !hasBegun && !this.#hasUngatedSibling(pod);
   }
 
   /** Whether the Job must time out now. Otherwise postpones its deadline. */

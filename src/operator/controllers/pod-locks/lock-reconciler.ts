@@ -184,7 +184,9 @@ export class LockReconciler {
   async #timeOut(due: readonly WaitingPod[], loaded: LockRecord | undefined): Promise<void> {
     const record = this.#record;
     const isBlocked = this.#isDone && record === loaded;
-    const expired = due.filter((pod) => isBlocked || this.#timeouts.isOverdue(pod));
+    const expired = due.filter(
+      (pod) => (isBlocked && pod.otherGates.length === 0) || this.#timeouts.isOverdue(pod),
+    );
     if (expired.length > 0) this.#processes.markBlockers(record);
     const expire = (pod: WaitingPod): Promise<void> => {
       const holders =
