@@ -46,12 +46,16 @@ export class BareClient {
     await this.follow(`${this.collection}?${query}`, onChange);
   }
 
-  /** Resolves when the server has responded. `onData` is called for each part of the streamed response. */
-  async follow(path: string, onData: (chunk: Buffer) => void): Promise<void> {
+  /**
+   * Resolves when the server has responded, with a function that closes the connection. `onData` is called for each
+   * part of the streamed response.
+   */
+  async follow(path: string, onData: (chunk: Buffer) => void): Promise<() => void> {
     const response = await this.#send(this.#watches, 'GET', path);
     if (response.statusCode !== 200) throw new Error(`GET ${path}: ${String(response.statusCode)}`);
     response.on('data', onData);
     response.on('error', () => undefined);
+    return () => response.destroy();
   }
 
   close(): void {
@@ -81,7 +85,7 @@ export class BareClient {
 }
 
 const session = 'pod-1-1f9a3c21';
-const entry = {
+export const entry = {
   session,
   sessionUid: '0d6c2c9c-5a11-4a8a-9f2e-3c2f2d1b7a55',
   ttl: 15,

@@ -16,8 +16,12 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./handoff.ts'),
   ],
   contended: [
-    'one lock that up to 32 processes request continuously; with --remote, 5 ms away from an etcd that syncs',
-    () => import('./contended.ts'),
+    'one lock that up to 64 processes request; further arguments select scenarios; with --remote, 5 ms away from an etcd that syncs',
+    () => import('./contended/measure.ts'),
+  ],
+  'queue-designs': [
+    'prototypes of the queue of a busy lock',
+    () => import('./contended/designs.ts'),
   ],
   primitives: [
     'each primitive compared with Apache Curator, Redis and PostgreSQL (needs them, a JDK and Maven)',

@@ -59,7 +59,7 @@ function etcdMetrics({ directory }: Cluster): Promise<string> {
   });
 }
 
-function valueIn(metrics: string, name: string): number {
+export function valueIn(metrics: string, name: string): number {
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1]);
 }
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Lease } from '../src/protocol/lease.ts';
-import { BareClient, handover, lockLease, queued } from './bare.ts';
-import { turnMilliseconds } from './player.ts';
-import { monotonic } from '../harness/util/statistics.ts';
-import { serve } from '../harness/process/worker.ts';
+import type { Lease } from '../../src/protocol/lease.ts';
+import { BareClient, handover, lockLease, queued } from '../bare.ts';
+import { turnMilliseconds } from '../player.ts';
+import { monotonic } from '../../harness/util/statistics.ts';
+import { serve } from '../../harness/process/worker.ts';
 
 const bare = new BareClient();
 const minimal = new BareClient();

@@ -1,0 +1,36 @@
+import { turnMilliseconds } from '../player.ts';
+import type { Figure } from '../report.ts';
+import { Site } from '../site.ts';
+import type { Design } from './prototype-worker.ts';
+import { figuresOf, sample } from './sample.ts';
+
+const processes = 32;
+/** A process with several callers keeps the lock for 17 turns. */
+const cohortMilliseconds = 17 * turnMilliseconds;
+const scenarios: readonly (readonly [Design, holdMs: number])[] = [
+  ['watch', turnMilliseconds],
+  ['label', turnMilliseconds],
+  ['poll', turnMilliseconds],
+  ['watch', cohortMilliseconds],
+  ['rejoin', cohortMilliseconds],
+];
+
+/** Compares prototypes of the queue, with 32 processes on one lock. */
+export async function measure(): Promise<Figure[]> {
+  await using site = await Site.open();
+  const workers = await Promise.all(
+    Array.from({ length: processes }, () => site.worker('contended/prototype-worker.ts')),
+  );
+  const run = async (design: Design, holdMs: number) => {
+    await Promise.all(workers.map((worker) => worker.call('use', design)));
+    return sample(site, workers, { callers: 1, holdMs: [holdMs, holdMs], maxPauseMs: 0 });
+  };
+  // Warm-up run, not counted: at first all processes are busy with JIT compilation.
+  await run('watch', turnMilliseconds);
+  const figures: Figure[] = [];
+  for (const [design, holdMs] of scenarios) {
+    const about = `${design}, held for ${String(holdMs)} ms`;
+    figures.push(...figuresOf(`/${design}${String(holdMs)}`, about, [await run(design, holdMs)]));
+  }
+  return figures;
+}

@@ -1,0 +1,89 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RequestCounts } from '../../harness/cluster/metrics.ts';
+import type { Worker } from '../../harness/process/worker.ts';
+import { jainIndex, monotonic, sum } from '../../harness/util/statistics.ts';
+import { bytesReadBy } from '../proc.ts';
+import type { Figure } from '../report.ts';
+import { valueIn } from '../server-use.ts';
+import type { Site } from '../site.ts';
+import type { Turn, Workload } from './workload.ts';
+
+const warmUpMilliseconds = 3_000;
+export const windowMilliseconds = 8_000;
+
+/** A handover is a turn that follows the turn of another process. */
+const meanings = {
+  rate: 'turns per second',
+  kilobytes: 'KB from the API server per handover',
+  cpu: 'CPU time of the API server per handover, in ms',
+  writes: 'writes of the lock per handover',
+  reads: 'GETs and new watches per handover',
+  conflicts: 'conflicts per successful write',
+  longestWait: 'the longest wait, in ms',
+  jain: "Jain's fairness index",
+};
+
+export type Sample = Readonly<Record<keyof typeof meanings, number>>;
+
+export function window(): [from: number, until: number] {
+  const from = monotonic() + warmUpMilliseconds;
+  return [from, from + windowMilliseconds];
+}
+
+/** Lets the workers compete for a new lock, and measures the time after the warm-up. */
+export async function sample(
+  site: Site,
+  workers: readonly Worker[],
+  workload: Workload,
+): Promise<Sample> {
+  const [from, until] = window();
+  const run = { ...workload, lock: `busy-${randomUUID().slice(0, 8)}`, until };
+  const [before, after, all] = await Promise.all([
+    usageAt(from, site, workers),
+    usageAt(until, site, workers),
+    Promise.all(workers.map((worker) => worker.call<Turn[]>('contend', run))),
+  ]);
+  const byProcess = all.map((own) => own.filter(({ at }) => at >= from && at < until));
+  const turns = byProcess
+    .flatMap((own, process) => own.map((turn) => ({ ...turn, process })))
+    .sort((a, b) => a.at - b.at);
+  const handovers = turns.filter(({ process }, i) => process !== turns[i - 1]?.process).length;
+  const sent = after.requests.since(before.requests);
+  const total = (verb: string, code: string): number =>
+    sent.total({ resource: 'leases', verb, code });
+  const updates = total('PUT', '200') + total('PATCH', '200');
+  const writes = updates + total('POST', '201') + total('DELETE', '200');
+  return {
+    rate: (turns.length / windowMilliseconds) * 1_000,
+    kilobytes: (after.bytes - before.bytes) / 1_000 / handovers,
+    cpu: ((after.cpuSeconds - before.cpuSeconds) * 1_000) / handovers,
+    writes: writes / handovers,
+    reads: (total('GET', '200') + total('WATCH', '200')) / handovers,
+    // A JSON patch that fails a test gets 422.
+    conflicts: (total('PUT', '409') + total('PATCH', '422')) / updates,
+    longestWait: Math.max(...turns.map(({ waitedMs }) => waitedMs)),
+    jain: jainIndex(byProcess.map((own) => own.length)),
+  };
+}
+
+export function meanOf(samples: readonly Sample[], key: keyof Sample): number {
+  return sum(samples.map((one) => one[key])) / samples.length;
+}
+
+/** Returns the mean of each value over the samples of one scenario. */
+export function figuresOf(suffix: string, about: string, samples: readonly Sample[]): Figure[] {
+  return Object.entries(meanings).map(([key, meaning]) => ({
+    name: key + suffix,
+    value: meanOf(samples, key as keyof Sample),
+    meaning: `${meaning}: ${about}`,
+  }));
+}
+
+async function usageAt(moment: number, site: Site, workers: readonly Worker[]) {
+  await sleep(moment - monotonic());
+  const bytes = sum(workers.map(({ pid }) => bytesReadBy(pid)));
+  const metrics = await site.cluster.metrics();
+  const cpuSeconds = valueIn(metrics, 'process_cpu_seconds_total');
+  return { bytes, cpuSeconds, requests: RequestCounts.parse(metrics) };
+}
