@@ -39,9 +39,10 @@ export async function sample(
 ): Promise<Sample> {
   const [from, until] = window();
   const run = { ...workload, lock: `busy-${randomUUID().slice(0, 8)}`, until };
-  const [before, after, all] = await Promise.all([
+  const [before, after, sessionWrites, all] = await Promise.all([
     usageAt(from, site, workers),
     usageAt(until, site, workers),
+    countSessionWrites(site, from, until),
     Promise.all(workers.map((worker) => worker.call<Turn[]>('contend', run))),
   ]);
   const byProcess = all.map((own) => own.filter(({ at }) => at >= from && at < until));
@@ -53,7 +54,7 @@ export async function sample(
   const total = (verb: string, code: string): number =>
     sent.total({ resource: 'leases', verb, code });
   const updates = total('PUT', '200') + total('PATCH', '200');
-  const writes = updates + total('POST', '201') + total('DELETE', '200');
+  const writes = updates + total('POST', '201') + total('DELETE', '200') - sessionWrites;
   return {
     rate: (turns.length / windowMilliseconds) * 1_000,
     kilobytes: (after.bytes - before.bytes) / 1_000 / handovers,
@@ -61,7 +62,7 @@ export async function sample(
     writes: writes / handovers,
     reads: (total('GET', '200') + total('WATCH', '200')) / handovers,
     // A JSON patch that fails a test gets 422.
-    conflicts: (total('PUT', '409') + total('PATCH', '422')) / updates,
+    conflicts: (total('PUT', '409') + total('PATCH', '422')) / writes,
     longestWait: Math.max(...turns.map(({ waitedMs }) => waitedMs)),
     jain: jainIndex(byProcess.map((own) => own.length)),
   };
@@ -86,4 +87,16 @@ async function usageAt(moment: number, site: Site, workers: readonly Worker[]) {
   const metrics = await site.cluster.metrics();
   const cpuSeconds = valueIn(metrics, 'process_cpu_seconds_total');
   return { bytes, cpuSeconds, requests: RequestCounts.parse(metrics) };
+}
+
+/** The metrics of the API server do not distinguish these writes from those of the lock. */
+async function countSessionWrites(site: Site, from: number, until: number): Promise<number> {
+  const leases = `/apis/coordination.k8s.io/v1/namespaces/${site.namespace}/leases`;
+  const seconds = String(Math.ceil((until - monotonic()) / 1_000));
+  const path = `${leases}?labelSelector=leasehold.dev/role%3Dsession&timeoutSeconds=${seconds}`;
+  let count = 0;
+  for await (const _ of await site.cluster.watch(path, new AbortController().signal)) {
+    if (monotonic() >= from && monotonic() < until) count += 1;
+  }
+  return count;
 }

@@ -157,6 +157,10 @@ spec:
         variables.holdersBefore.filter(key, variables.holds && variables.holdersBefore.size() == 1 && key in
         variables.removed) .map(key, ' ' + variables.before[key] + ' ') .filter(text, text.contains(' mode=exclusive ')
         && text.matches(' fence=[0-9]{1,19} ')) .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
+    - name: labelsFront
+      expression: >-
+        variables.holds && variables.granted.size() > 0 && object.metadata.?labels.orValue({}).filter(key,
+        key.startsWith('front.leasehold.dev/')).size() <= 3
     - name: vacant
       expression: variables.holdersBefore.size() == 0
     - name: settler
@@ -233,9 +237,11 @@ spec:
     - expression: >-
         !variables.update || object.metadata.?labels == oldObject.metadata.?labels || [object, oldObject].all(lease,
         lease.metadata.?labels.orValue({}).all(key, key == 'leasehold.dev/settles' || object.metadata.?labels[?key] ==
-        oldObject.metadata.?labels[?key]))
+        oldObject.metadata.?labels[?key] || (key.startsWith('front.leasehold.dev/') && variables.labelsFront)))
       reason: Forbidden
-      message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable'
+      message: >-
+        leasehold-guard/role: the labels on the Lease of a lock are immutable, except for up to 3 labels
+        front.leasehold.dev/* that its holder sets at a handover
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]).all(name, variables.update && name in
         oldObject.metadata.?finalizers.orValue([])) && object.metadata.?ownerReferences.orValue([]) == [])

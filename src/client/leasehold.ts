@@ -18,6 +18,7 @@ import { leaseApi, requestTimeout } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
 import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
+import { LabelPolicy } from '../primitives/lock/label-policy.ts';
 import type { LockAll } from '../primitives/lock/lock-all.ts';
 import type { Lock, LockOptions } from '../primitives/lock/lock.ts';
 import { Locks } from '../primitives/lock/locks.ts';
@@ -137,6 +138,7 @@ export class Leasehold implements AsyncDisposable {
       sessions: new Sessions(api, deps, sessionSettings),
       deaths: new DeathDetector(api, deps),
       holdWatches: { left: MAX_HOLD_WATCHES },
+      labelPolicy: new LabelPolicy(deps.clock),
       reportedDeadlocks: new Set<string>(),
       tasks: new TaskTracker(),
       status: statusReader({ api, requests, clock: deps.clock }, this.#ending.signal),

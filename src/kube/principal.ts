@@ -42,6 +42,10 @@ export function guardRequiresEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');
 }
 
+export function guardRejectsLabels(message: string): boolean {
+  return message.includes('leasehold-guard/role: ');
+}
+
 export function isGuardDenial(message: string): boolean {
   return message.includes('leasehold-guard/');
 }

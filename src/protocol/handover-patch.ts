@@ -45,6 +45,7 @@ export function handoverPatch(
     test('/spec', spec),
     ...[...tested].map((key) => test(annotationPath(key), before[key])),
     ...changed.map((key) => set(annotationPath(key), after[key])),
+    ...(settlement.labels ? [set('/metadata/labels', settled.metadata.labels)] : []),
     set('/spec', settled.spec),
   ];
 }

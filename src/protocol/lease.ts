@@ -106,15 +106,25 @@ export function microTime(wall: number): string {
 }
 
 /** Returns a copy of the Lease with these annotations merged in. An undefined or null value removes the annotation. */
-export function annotated(
-  lease: Lease,
-  changes: Readonly<Record<string, string | null | undefined>>,
-): Lease {
-  const all = Object.entries({ ...lease.metadata.annotations, ...changes });
-  const annotations = Object.fromEntries(
-    all.filter((note): note is [string, string] => typeof note[1] === 'string'),
-  );
+export function annotated(lease: Lease, changes: MapChanges): Lease {
+  const annotations = merged(lease.metadata.annotations, changes);
   return { ...lease, metadata: { ...lease.metadata, annotations } };
+}
+
+/** Like {@link annotated}, for labels. */
+export function labeled(lease: Lease, changes: MapChanges | undefined): Lease {
+  if (!changes) return lease;
+  const labels = merged(lease.metadata.labels, changes);
+  return { ...lease, metadata: { ...lease.metadata, labels } };
+}
+
+type MapChanges = Readonly<Record<string, string | null | undefined>>;
+
+function merged(map: MapChanges | undefined, changes: MapChanges): Record<string, string> {
+  const all = Object.entries({ ...map, ...changes });
+  return Object.fromEntries(
+    all.filter((pair): pair is [string, string] => typeof pair[1] === 'string'),
+  );
 }
 
 /** Returns the Lease's resourceVersion as a number, so that versions can be compared. */

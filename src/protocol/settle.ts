@@ -1,5 +1,5 @@
 import { FORMAT_VERSION, sinceText, withField, type Entry } from './entry.ts';
-import { annotated, type Lease } from './lease.ts';
+import { annotated, labeled, type Lease } from './lease.ts';
 import { mayHoldBeside } from './mode.ts';
 import {
   HOLDER_PREFIX,
@@ -15,19 +15,22 @@ import {
 export type Settlement = { readonly action: 'none' } | RecordChange;
 
 /** A result of `settle()` that requires a write to the API server. */
-export type RecordChange =
-  | { readonly action: 'delete' }
-  | {
-      readonly action: 'write';
-      /**
-       * Annotations to set, or to remove if `null`. New holders have no `since` timestamp yet, because `settle()` has
-       * no clock. `settledLease()` adds the timestamp.
-       */
-      readonly annotations: Readonly<Record<string, string | null>>;
-      readonly holderIdentity: string;
-      readonly granted: readonly Entry[];
-      readonly dropped: readonly Entry[];
-    };
+export type RecordChange = { readonly action: 'delete' } | RecordUpdate;
+
+/** A result of `settle()` that keeps the Lease. */
+export interface RecordUpdate {
+  readonly action: 'write';
+  /**
+   * Annotations to set, or to remove if `null`. New holders have no `since` timestamp yet, because `settle()` has no
+   * clock. `settledLease()` adds the timestamp.
+   */
+  readonly annotations: Readonly<Record<string, string | null>>;
+  /** Labels to set, or to remove if `null`. Only a release adds them; see `front-labels.ts`. */
+  readonly labels?: Readonly<Record<string, string | null>> | undefined;
+  readonly holderIdentity: string;
+  readonly granted: readonly Entry[];
+  readonly dropped: readonly Entry[];
+}
 
 /**
  * Computes the next state of a lock. First removes the holders and waiters that are dead or leaving. Then grants the
@@ -109,19 +112,20 @@ export function settle(
   };
 }
 
+/** Returns the entries that still wait after the update. */
+export function remainingQueue({ queue }: LockRecord, { annotations }: RecordUpdate): Entry[] {
+  return queue.filter(({ id }) => annotations[QUEUE_PREFIX + id] !== null);
+}
+
 /** Returns the Lease with the result of `settle()` applied. Unrelated fields are kept. */
-export function settledLease(
-  record: LockRecord,
-  settlement: Extract<Settlement, { action: 'write' }>,
-  now: string,
-): Lease {
+export function settledLease(record: LockRecord, settlement: RecordUpdate, now: string): Lease {
   const { spec } = record.lease;
   const changes = { ...settlement.annotations };
   for (const { id } of settlement.granted) {
     const key = HOLDER_PREFIX + id;
     changes[key] = withField(changes[key] ?? '', 'since', sinceText(now));
   }
-  const settled = annotated(record.lease, changes);
+  const settled = annotated(labeled(record.lease, settlement.labels), changes);
   const { annotations = {} } = settled.metadata;
   const requests = Object.keys(annotations).filter((key) => key.startsWith(RELEASE_PREFIX));
   // Remove the requests to release the lock if they are addressed to a former holder.

@@ -4,7 +4,7 @@ import type { LeaseApi, RequestLimits } from './lease-api.ts';
 import { asLease } from './lease-shape.ts';
 import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
 import { FallbackPoller } from './fallback-poller.ts';
-import { watchLease, type LeaseWatch } from './lease-watch.ts';
+import { watchLease, type LeaseWatch, type WatchListener } from './lease-watch.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
@@ -28,7 +28,8 @@ export class LeaseView {
    */
   #changes = 0;
   #watch: LeaseWatch | undefined;
-  /** Polls the Lease while the watch is lagging. Undefined if no watch is running. */
+  #labelSelector: string | undefined;
+  /** Polls the Lease while the watch is lagging. Undefined without a watch, or with a filtered one. */
   #poller: FallbackPoller | undefined;
   #synced = false;
   #watchFailure: Failure | undefined;
@@ -72,7 +73,10 @@ export class LeaseView {
     return this.#changes;
   }
 
-  /** Whether a watch is connected and has reported the initial state. */
+  /**
+   * Whether a watch is connected and has reported the initial state. A filtered watch must have reported the cached
+   * state, which shows that the Lease matches.
+   */
   get synced(): boolean {
     return this.#synced;
   }
@@ -98,18 +102,32 @@ export class LeaseView {
     return this.#watch !== undefined;
   }
 
-  startWatch(): void {
-    if (this.#watch) return;
+  get isFiltered(): boolean {
+    return this.#labelSelector !== undefined;
+  }
+
+  /**
+   * Starts the watch, or replaces a watch that has another selector.
+   *
+   * @param labelSelector - filters the watch. While the view is not {@link synced}, the caller must then poll
+   */
+  startWatch(labelSelector?: string): void {
+    if (this.#watch && labelSelector === this.#labelSelector) return;
+    this.stopWatch();
+    this.#labelSelector = labelSelector;
     let changesAtOpening = this.#changes;
     // The failure of the previous watch may no longer apply.
     this.#watchFailure = undefined;
-    const poller = new FallbackPoller(this.#deps.clock, (signal) => this.read({ signal }));
+    const { isFiltered } = this;
+    const poller = isFiltered
+      ? undefined
+      : new FallbackPoller(this.#deps.clock, (signal) => this.read({ signal }));
     this.#poller = poller;
-    this.#watch = watchLease(this.#api, this.name, this.#deps, {
+    const listener: WatchListener = {
       opening: () => {
         changesAtOpening = this.#changes;
         this.#synced = false;
-        poller.expectEvent(false);
+        poller?.expectEvent(false);
       },
       opened: () => {
         const wasRefused = this.#watchFailure?.kind === 'refused';
@@ -118,31 +136,38 @@ export class LeaseView {
       },
       read: async (signal) => {
         const outcome = await this.read({ signal });
-        if (outcome.kind === 'done' || isMissing(outcome)) this.#synced = true;
+        const isRead = outcome.kind === 'done' || isMissing(outcome);
+        if (isRead && !isFiltered && !signal.aborted) this.#synced = true;
         return outcome;
       },
       state: (state) => {
+        if (isFiltered) {
+          this.#acceptFiltered(state, changesAtOpening);
+          return;
+        }
         this.#synced = true;
         this.#acceptWatched(state, changesAtOpening);
-        if (state.version >= this.#version) poller.caughtUp();
+        if (state.version >= this.#version) poller?.caughtUp();
       },
       nothingToReport: () => {
         // The initial GET found no Lease, so the watch has nothing to deliver and polling can stop. But keep polling if
         // another request has found the Lease since then, because the watch has not delivered that Lease yet.
-        if (!this.#event && !this.#lease) poller.caughtUp();
+        if (!this.#event && !this.#lease) poller?.caughtUp();
       },
       failed: (outcome) => {
         this.#synced = false;
         this.#watchFailure = outcome;
         this.#notify();
       },
-    });
+    };
+    this.#watch = watchLease(this.#api, this.name, this.#deps, listener, labelSelector);
   }
 
   stopWatch(): void {
     this.#watch?.stop();
     this.#poller?.stop();
     this.#watch = undefined;
+    this.#labelSelector = undefined;
     this.#poller = undefined;
     this.#synced = false;
   }
@@ -189,6 +214,13 @@ export class LeaseView {
     if (version >= this.#version) this.#acceptAbsent(version);
   }
 
+  /** A filtered watch reports the removal of the label like a deletion, so it never proves that the Lease is missing. */
+  #acceptFiltered(state: WatchedState, changesAtOpening: number): void {
+    this.#synced = state.event !== undefined && state.version >= this.#version;
+    if (state.event) this.#acceptWatched(state, changesAtOpening);
+    else this.#notify();
+  }
+
   #acceptWatched(state: WatchedState, changesAtOpening: number): void {
     const stale = state.version < this.#version;
     if (stale && !(state.initial && this.#changes === changesAtOpening)) return;
@@ -226,6 +258,7 @@ export class LeaseView {
     // If this state came from a GET or a write, a healthy watch will soon deliver the same state. The poller starts
     // polling the Lease if that watch event does not arrive in time.
     if (!isWatched) this.#poller?.expectEvent(true);
+    if (!isWatched && this.isFiltered) this.#synced = false;
     this.#known = true;
     this.#version = version;
     this.#changes += 1;

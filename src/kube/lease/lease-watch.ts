@@ -157,12 +157,15 @@ export interface LeaseWatch {
  * Watches one Lease by name, even across deletion and re-creation. The watch reconnects after a connection reset, a
  * timeout, a 410 or a long time without data. It then reports a new initial state. If several events arrive together,
  * only the last event is reported.
+ *
+ * @param labelSelector - if given, the watch reports a Lease that does not match as missing
  */
 export function watchLease(
   api: LeaseApi,
   name: string,
   deps: { readonly clock: Clock; readonly random: Random },
   listener: WatchListener,
+  labelSelector?: string,
 ): LeaseWatch {
   const { clock, random } = deps;
   const modes = WatchModes.of(api);
@@ -196,7 +199,8 @@ export function watchLease(
     listener.opening();
     const baseLifetime = mode.hasBookmarks ? LIFETIME_SECONDS : NO_BOOKMARKS_LIFETIME_SECONDS;
     const lifetime = Math.round(baseLifetime * (1 + random() / 3));
-    const query = { ...mode.query, timeoutSeconds: String(lifetime) };
+    const selector = labelSelector === undefined ? {} : { labelSelector };
+    const query = { ...mode.query, ...selector, timeoutSeconds: String(lifetime) };
     const opened = await api.openWatch(name, query, OPEN_DEADLINE_MS, signal);
     if (opened.kind !== 'done') {
       return isModeIndependent(opened.status)

@@ -1,5 +1,5 @@
 import { unlessAborted } from '../../util/abort.ts';
-import { LeaseholdError, textOf } from '../../util/errors.ts';
+import { LeaseholdError } from '../../util/errors.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
@@ -8,6 +8,8 @@ import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { LongQueue, MAX_EVENT_DELAY_MS, MAX_WAITERS, NEAR_FRONT_POSITION } from './long-queue.ts';
+import { WatchFilter } from './watch-filter.ts';
+import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
 import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './attempt-position.ts';
 import { release } from './release.ts';
@@ -16,6 +18,7 @@ import {
   directGrant,
   join,
   leaveQueue,
+  markIfInDoubt,
   settleNow,
   writeSettlement,
   type CreateFailure,
@@ -40,15 +43,16 @@ const MAX_ENTER_CONFLICTS = 2;
 
 type Step = <T>(task: () => T) => T;
 
-/** Callbacks that the caller passes to `acquire()`. */
-interface AcquireHooks {
-  /** Called with each attempt before its first request. */
+interface AcquireOptions {
+  /** Called with each attempt, before `acquire()` sends a request for it. */
   readonly onAttempt: (attempt: Attempt) => void;
   /**
    * Runs one step of the acquisition in the async context of the first waiting caller. A different caller may be first
    * at the next step.
    */
   readonly step?: Step;
+  /** The first attempt, if the previous release of this process has already started one. */
+  readonly rejoined?: Rejoined | undefined;
 }
 
 /**
@@ -61,8 +65,15 @@ export async function acquire(
   target: LockTarget,
   signal: AbortSignal,
   data: string | undefined,
-  { onAttempt, step = (task) => task() }: AcquireHooks,
+  { onAttempt, step = (task) => task(), rejoined }: AcquireOptions,
 ): Promise<Grant> {
+  if (rejoined) {
+    const { attempt } = rejoined;
+    onAttempt(attempt);
+    const grant = await new Acquisition(target, attempt, signal, step, rejoined).run();
+    if (isUsable(grant)) return grant;
+    await endLostAttempt(target, attempt);
+  }
   for (;;) {
     const session = await unlessAborted(target.context.sessions.current(), signal);
     if (!session || signal.aborted) throw abortedError();
@@ -76,14 +87,21 @@ export async function acquire(
       created && !('failure' in created)
         ? created
         : await new Acquisition(target, attempt, signal, step, created).run();
-    // Check the session after the grant, because the session may have expired in the meantime, for example during a
-    // process pause.
-    if (grant && session.valid) return grant;
-    attempt.leave();
-    // If the session was deleted, remove its entry from the lock. Otherwise other processes would wait a full TTL for
-    // the entry to expire.
-    if (session.isDeleted) await release(target, attempt);
+    if (isUsable(grant)) return grant;
+    await endLostAttempt(target, attempt);
   }
+}
+
+/** The session may have expired while the lock was granted, for example during a process pause. */
+function isUsable(grant: Grant | undefined): grant is Grant {
+  return grant?.attempt.session.valid === true;
+}
+
+async function endLostAttempt(target: LockTarget, attempt: Attempt): Promise<void> {
+  attempt.leave();
+  // If the session was deleted, remove its entry from the lock. Otherwise other processes would wait a full TTL for
+  // the entry to expire.
+  if (attempt.session.isDeleted) await release(target, attempt);
 }
 
 function abortedError(): LeaseholdError {
@@ -107,6 +125,7 @@ class Acquisition {
   readonly #wakeup = new Wakeup();
   readonly #monitor: WaitMonitor;
   readonly #longQueue: LongQueue;
+  readonly #filter: WatchFilter;
   readonly #retryPolicy: RetryPolicy;
   readonly #freshness: Freshness;
   readonly #signal: AbortSignal;
@@ -123,17 +142,19 @@ class Acquisition {
     attempt: Attempt,
     signal: AbortSignal,
     step: Step,
-    createFailure: CreateFailure | undefined,
+    firstWrite: CreateFailure | Rejoined | undefined,
   ) {
     this.#target = target;
     this.#attempt = attempt;
     this.#signal = signal;
     this.#step = step;
-    this.#createFailure = createFailure;
-    this.#freshness = new Freshness(target.view, createFailure?.changes);
+    if (firstWrite && 'failure' in firstWrite) this.#createFailure = firstWrite;
+    else this.#joinedUid = firstWrite?.uid;
+    this.#freshness = new Freshness(target.view, firstWrite?.changes);
     this.#readAt = target.context.deps.clock.now();
     this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
     this.#longQueue = new LongQueue(target);
+    this.#filter = new WatchFilter(target.view, target.context.deps.clock);
     const { lease } = target.name;
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
@@ -169,6 +190,7 @@ class Acquisition {
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
       this.#monitor.stop();
+      this.#filter.stopPolling();
     }
   }
 
@@ -186,13 +208,15 @@ class Acquisition {
 
   async #round(): Promise<Grant | undefined> {
     const { view } = this.#target;
-    view.startWatch();
+    // Keep the filter of an earlier attempt, unless the state is unknown: a filtered watch might never report it.
+    if (!view.isFiltered || !view.known) view.startWatch();
     if (!view.known || this.#freshness.isStale) return this.#untilFresh();
     const found = await this.#locate();
     if (!found) return undefined;
     this.#monitor.check(found);
     switch (found.kind) {
       case 'missing':
+        this.#filter.remove();
         return this.#create();
       case 'holding':
         return { attempt: this.#attempt, version: found.version, how: 'granted' };
@@ -205,8 +229,9 @@ class Acquisition {
 
   /** Waits for the watch to deliver the current Lease. If the cached Lease is still stale after that, sends a GET. */
   async #untilFresh(): Promise<undefined> {
-    await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
-    const watchError = this.#retryPolicy.checkWatch(this.#target.view);
+    const { view } = this.#target;
+    if (!view.isFiltered) await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
+    const watchError = this.#retryPolicy.checkWatch(view);
     if (watchError) throw watchError;
     if (!this.#freshness.isStale) return;
     const read = await this.#freshness.read();
@@ -235,7 +260,7 @@ class Acquisition {
   }
 
   async #afterFailedCreate({ failure, changes }: CreateFailure): Promise<undefined> {
-    this.#markIfInDoubt('create', failure);
+    markIfInDoubt(this.#target, this.#attempt, 'create', failure);
     // A conflict means that the Lease exists, so the lock is held. Mark the cache as stale, unless the watch has
     // already delivered the Lease.
     if (isConflict(failure)) this.#freshness.refused(changes);
@@ -252,11 +277,12 @@ class Acquisition {
     const waiting = found.record.queue.length;
     if (waiting >= MAX_WAITERS) this.#longQueue.stayOut(waiting);
     if (this.#longQueue.rejoinInMs > 0 && waiting > 0) {
+      this.#filter.remove();
       this.#target.view.pauseWatch(MAX_EVENT_DELAY_MS);
       await this.#sleep(Math.min(this.#longQueue.rejoinInMs, POLL_MS));
       return undefined;
     }
-    return this.#join(found.record.uid);
+    return this.#join(found.record);
   }
 
   /**
@@ -271,18 +297,18 @@ class Acquisition {
     this.#joinedUid = record.uid;
     const outcome = await writeSettlement(this.#target, record, settlement);
     if (outcome.kind === 'done') return true;
-    this.#markIfInDoubt('enter', outcome);
+    markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);
     if (isConflict(outcome) || isMissing(outcome)) this.#enterConflicts += 1;
     await this.#afterFailure(outcome, 'join the holders of');
     return true;
   }
 
-  async #join(uid: string): Promise<undefined> {
+  async #join(record: LockRecord): Promise<undefined> {
     const { context, name, view } = this.#target;
-    this.#joinedUid = uid;
-    const outcome = await join(this.#target, this.#attempt, uid, this.#firstSeenVersion ?? 0n);
+    this.#joinedUid = record.uid;
+    const outcome = await join(this.#target, this.#attempt, record, this.#firstSeenVersion ?? 0n);
     if (outcome.kind !== 'done') {
-      this.#markIfInDoubt('join', outcome);
+      markIfInDoubt(this.#target, this.#attempt, 'join', outcome);
       await this.#afterFailure(outcome, 'join the queue of');
       return;
     }
@@ -302,7 +328,8 @@ class Acquisition {
 
   async #waitInQueue(found: AttemptPosition & { kind: 'waiting' }): Promise<undefined> {
     if (await this.#settleIfDue(found)) return;
-    this.#longQueue.deferEvents(found.index);
+    this.#filter.update(found.record, found.index);
+    if (!this.#target.view.isFiltered) this.#longQueue.deferEvents(found.index);
     const { clock } = this.#target.context.deps;
     const poll = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + found.index * POLL_PER_POSITION_MS);
     const untilPoll = Math.max(0, this.#readAt + poll - clock.now());
@@ -338,19 +365,6 @@ class Acquisition {
     // If the read after a conflict fails too, back off. Otherwise the same conflict would repeat in a busy loop.
     const read = await this.#target.view.read();
     if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
-  }
-
-  /**
-   * Marks the attempt as `doubtful` if a request to add its entry got no response. The API server may still apply that
-   * request at any later time.
-   */
-  #markIfInDoubt(request: string, failure: Failure): void {
-    if (failure.kind !== 'unknown' || !failure.sent) return;
-    this.#attempt.doubtful = true;
-    const { context, name } = this.#target;
-    const { id: attempt } = this.#attempt;
-    const error = textOf(failure.error);
-    context.deps.observe({ type: 'doubt', lock: name.original, attempt, request, error });
   }
 
   /** Waits for the backoff delay, or until the record changes. */

@@ -10,6 +10,7 @@ import { heldBy, describeLocalHold } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
+import { Rejoin, type Rejoined } from './rejoin.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
 import {
@@ -85,8 +86,8 @@ interface PendingAcquisition {
  *     held --the session or the entry is lost--> (nothing)
  *     leaving --the API server confirms it, or the session ends--> (nothing)
  *
- * An exclusive lock is requested again only when its last entry has left. Readers and semaphores request more entries
- * in addition to those that they hold.
+ * An exclusive lock is requested again only with or after the release of its last entry. Readers and semaphores request
+ * more entries in addition to those that they hold.
  */
 export class Cohort implements Granter {
   readonly grantedBy = 'the API server';
@@ -278,16 +279,18 @@ export class Cohort implements Granter {
     } else if (!first) {
       this.#linger();
     } else if (!this.#tryCancellation && !this.#blockingEntry) {
-      this.#cancelLinger();
-      const acquiring: PendingAcquisition = {
-        weight: first.weight,
-        cancellation: new AbortController(),
-      };
-      this.#acquiring = acquiring;
-      acquiring.over = this.#track(
-        inBackground(this.#clock, () => this.#acquire(acquiring, first.data)),
-      );
+      this.#startAcquisition(first);
     }
+  }
+
+  /** @param releasing - resolves when the release that rejoins the queue has ended */
+  #startAcquisition({ weight, data }: Caller, releasing?: Promise<Rejoined | undefined>): void {
+    this.#cancelLinger();
+    const acquiring: PendingAcquisition = { weight, cancellation: new AbortController() };
+    this.#acquiring = acquiring;
+    acquiring.over = this.#track(
+      inBackground(this.#clock, () => this.#acquire(acquiring, data, releasing)),
+    );
   }
 
   #admitWaiters(entry: HolderEntry, isNew = false): void {
@@ -297,12 +300,17 @@ export class Cohort implements Granter {
     }
   }
 
-  async #acquire(acquiring: PendingAcquisition, data: string | undefined): Promise<void> {
+  async #acquire(
+    acquiring: PendingAcquisition,
+    data: string | undefined,
+    releasing: Promise<Rejoined | undefined> | undefined,
+  ): Promise<void> {
     const { weight, cancellation } = acquiring;
     const target = this.#targetFor(weight);
     let grant: Grant | undefined;
     try {
       grant = await acquire(target, cancellation.signal, data, {
+        rejoined: releasing && (await releasing),
         onAttempt: (attempt) => {
           this.#scheduleCleanup(acquiring.attempt);
           acquiring.attempt = attempt;
@@ -356,9 +364,19 @@ export class Cohort implements Granter {
     hold.reportReleased(entry.holds.size > 0 || (await this.#releaseEntry(entry)));
   }
 
-  async #releaseEntry(entry: HolderEntry): Promise<boolean> {
+  /** Releases the entry. If a caller waits for that, the same write rejoins the queue. */
+  #releaseEntry(entry: HolderEntry): Promise<boolean> {
+    const { first } = this.#waiters;
+    if (!first || entry !== this.#blockingEntry) return this.#removeEntry(entry);
+    const rejoin = new Rejoin(this.target, entry.attempt.session, first.data);
+    const { promise: releasing, resolve } = Promise.withResolvers<Rejoined | undefined>();
+    this.#startAcquisition(first, releasing);
+    return this.#removeEntry(entry, rejoin).finally(() => resolve(rejoin.result));
+  }
+
+  async #removeEntry(entry: HolderEntry, rejoin?: Rejoin): Promise<boolean> {
     try {
-      return await this.#track(entry.release());
+      return await this.#track(entry.release(rejoin));
     } finally {
       this.#entries.delete(entry);
       this.#scheduleCleanup(entry.attempt);

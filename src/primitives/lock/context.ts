@@ -8,6 +8,7 @@ import type { Sessions } from '../../session/sessions.ts';
 import type { DeathDetector } from '../../session/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import type { LabelPolicy } from './label-policy.ts';
 
 export type { Attempt };
 
@@ -25,6 +26,7 @@ export interface LockContext {
   readonly deaths: DeathDetector;
   /** How many more held locks this process may watch. */
   readonly holdWatches: { left: number };
+  readonly labelPolicy: LabelPolicy;
   readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The deadlocks that have already been reported. */

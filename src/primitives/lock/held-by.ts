@@ -31,9 +31,11 @@ export function heldBy(target: LockTarget): string | undefined {
  * blocked. Otherwise describes the oldest holder.
  */
 function describeHolders(
-  { holders, resized }: LockRecord,
-  { context }: LockTarget,
+  { holders, queue, resized }: LockRecord,
+  { context, view }: LockTarget,
 ): string | undefined {
+  // A waiter far back receives no events, so the holder that it knows has probably released the lock.
+  if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
   const { deaths, sessions, deps } = context;
   const silent = holders.find((entry) => seemsDead(entry, deaths.timeSinceRenewal(entry)));
   const [first = silent] = holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));

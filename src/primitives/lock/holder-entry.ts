@@ -8,6 +8,7 @@ import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
 import { downgrade, updateMetadata } from './own-entry.ts';
 import { ProcessHold, type LossReport } from './process-hold.ts';
+import type { Rejoin } from './rejoin.ts';
 import { release } from './release.ts';
 
 /**
@@ -195,10 +196,10 @@ export class HolderEntry extends ProcessHold {
     return isOld || !view.known ? undefined : view.mentions(`"${QUEUE_PREFIX}`);
   }
 
-  async release(): Promise<boolean> {
+  async release(rejoin?: Rejoin): Promise<boolean> {
     if (this.#hasEnded()) return true;
     this.#end();
-    return release(this.#target, this.#grant.attempt);
+    return release(this.#target, this.#grant.attempt, { rejoin });
   }
 
   override lost(reason: string, loss?: LossReport): void {
@@ -239,6 +240,8 @@ export class HolderEntry extends ProcessHold {
 
   readonly #checkRecord = (): void => {
     const { view } = this.#target;
+    // Without its front label, the holder would not notice a loss or a request to release.
+    if (view.isFiltered && !view.synced) this.#watch();
     if (this.#hasEnded() || !view.known) return;
     if (view.mentions(`"${HOLDER_PREFIX}${this.id}":`)) {
       this.#seenInVersion = view.version;

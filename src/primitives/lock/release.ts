@@ -5,9 +5,11 @@ import { isGuardDenial } from '../../kube/principal.ts';
 import { isTemporary } from '../../kube/status-error.ts';
 import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { frontLabelChanges } from '../../protocol/front-labels.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
+import type { Rejoin } from './rejoin.ts';
 import { handOver, removeEntries, writeSettlement } from './writes.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
@@ -20,6 +22,12 @@ import { ExponentialBackoff } from '../../util/backoff.ts';
 const MAX_REJECTIONS = 5;
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
 
+interface ReleaseOptions {
+  /** If given, the release is retried at a low rate until this signal aborts, even though the session is lost. */
+  readonly stop?: AbortSignal;
+  readonly rejoin?: Rejoin | undefined;
+}
+
 /**
  * Removes an attempt from the lock, and grants the lock to the next waiters in the same write. The attempt is no longer
  * valid from the moment of the call.
@@ -30,13 +38,11 @@ const BACKOFF = { initialMs: 20, maxMs: 1_000 };
  * - The API server rejects the write permanently. The session then marks the attempt as abandoned.
  *
  * If the session was deleted, retries until the session would have expired.
- *
- * @param stop - if given, retries at a low rate until this signal aborts, even though the session is lost
  */
 export async function release(
   target: LockTarget,
   attempt: Attempt,
-  stop?: AbortSignal,
+  { stop, rejoin }: ReleaseOptions = {},
 ): Promise<boolean> {
   const { context, view } = target;
   const { session, id } = attempt;
@@ -53,7 +59,10 @@ export async function release(
       if (!record) return { result: 'gone' };
       if (!hasEntry(record, id)) return { result: 'absent' };
       const { rejections } = backoff;
-      return { write: () => writeRelease(target, attempt, record, rejections), done: () => 'gone' };
+      return {
+        write: () => writeRelease(target, attempt, record, rejections, rejoin),
+        done: () => 'gone',
+      };
     });
   try {
     let end = await leave({ signal: stop ?? session.signal });
@@ -95,7 +104,7 @@ export async function removeStaleEntry(
   if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
   // Use a new `LeaseView`, because the cached Lease may be older than the entry.
   const view = new LeaseView(context.api, name.lease, context.deps);
-  await release({ ...target, view }, attempt, stop);
+  await release({ ...target, view }, attempt, { stop });
 }
 
 /**
@@ -139,8 +148,9 @@ async function writeRelease(
   attempt: Attempt,
   record: LockRecord,
   rejections: number,
+  rejoin: Rejoin | undefined,
 ): Promise<Outcome<unknown>> {
-  const { deaths, deps } = target.context;
+  const { deaths, deps, labelPolicy } = target.context;
   const lock = target.name.original;
   const holds = record.holders.some((entry) => entry.id === attempt.id);
   // If other readers still hold the lock, this write cannot grant the lock to a waiter. So remove the entry with a
@@ -151,10 +161,14 @@ async function writeRelease(
     // This cannot happen: removing a holder always changes the Lease.
     if (settlement.action === 'none')
       throw new Error('internal error: releasing the lock would not change its Lease');
+    if (settlement.action === 'delete') return writeSettlement(target, record, settlement);
+    const labels = labelPolicy.isAllowed ? frontLabelChanges(record, settlement) : undefined;
+    const update = { ...settlement, labels };
     // After a rejection, use compare-and-swap, which every version of the guard accepts.
     const write = rejections === 0 ? handOver : writeSettlement;
-    const outcome = await write(target, record, settlement);
-    if (outcome.kind === 'done' && settlement.action === 'write') {
+    const outcome = await (rejoin?.write(record, update) ?? write(target, record, update));
+    if (labels) labelPolicy.record(outcome);
+    if (outcome.kind === 'done') {
       for (const { id } of settlement.granted) {
         deps.observe({ type: 'granted', lock, to: id });
       }

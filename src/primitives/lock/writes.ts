@@ -1,4 +1,6 @@
+import { textOf } from '../../util/errors.ts';
 import { formatEntry, parseEntry } from '../../protocol/entry.ts';
+import { askingForLabel } from '../../protocol/front-labels.ts';
 import { handoverPatch } from '../../protocol/handover-patch.ts';
 import { microTime, versionOf } from '../../protocol/lease.ts';
 import { newMetadata } from '../../protocol/lease-name.ts';
@@ -74,14 +76,42 @@ export function directGrant(
 export function join(
   target: LockTarget,
   attempt: Attempt,
-  uid: string,
+  { uid, queue }: LockRecord,
   seen: bigint,
 ): Promise<LeaseOutcome> {
-  const since = microTime(target.context.deps.clock.wall());
-  const entry = formatEntry({ ...entryFields(target, attempt), seen, since });
   return target.context.api.patch(target.name.lease, {
-    metadata: { uid, annotations: { [QUEUE_PREFIX + attempt.id]: entry } },
+    metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
   });
+}
+
+/** @param position - the number of waiters ahead */
+export function queueAnnotation(
+  target: LockTarget,
+  attempt: Attempt,
+  seen: bigint,
+  position: number,
+): Record<string, string> {
+  const { context, spec, view } = target;
+  const since = microTime(context.deps.clock.wall());
+  const entry = formatEntry({ ...entryFields(target, attempt), seen, since });
+  const asks = spec.mode === 'exclusive' && context.labelPolicy.asksAt(position, view.isFiltered);
+  return { [QUEUE_PREFIX + attempt.id]: asks ? askingForLabel(entry) : entry };
+}
+
+/**
+ * Marks the attempt as `doubtful` if a request to add its entry got no response. The API server may still apply that
+ * request at any later time.
+ */
+export function markIfInDoubt(
+  { context, name }: LockTarget,
+  attempt: Attempt,
+  request: string,
+  failure: Failure,
+): void {
+  if (failure.kind !== 'unknown' || !failure.sent) return;
+  attempt.doubtful = true;
+  const error = textOf(failure.error);
+  context.deps.observe({ type: 'doubt', lock: name.original, attempt: attempt.id, request, error });
 }
 
 /**

@@ -21,6 +21,8 @@ export interface ScenarioConfig extends Omit<FaultOptions, 'crashed'>, Omit<Spaw
   readonly permits?: number;
   /** The probability that a lock is acquired with the `atMost` option, which limits how long the lock is held. */
   readonly limits?: number;
+  /** Whether holds and pauses are so short that the queue moves fast. */
+  readonly isBusy?: boolean;
   /**
    * The rounds of the scenario. Each round injects faults for `trouble` ms, and then runs without faults for `calm` ms.
    */

@@ -6,6 +6,7 @@ import { simulate } from './simulate.ts';
 const SCENARIOS = [
   ...DEFAULT_SCENARIOS.map(({ name }) => name),
   'availability',
+  'busy',
   'operator',
   'pod-locks',
   'jobs',

@@ -17,9 +17,16 @@ interface LockWorkload extends Workload {
 export function lockWorkload(
   dice: Dice,
   locks: readonly string[],
-  { reads = 0, permits = 0, limits = 0 }: Partial<LockWorkload>,
+  {
+    reads = 0,
+    permits = 0,
+    limits = 0,
+    isBusy = false,
+  }: Partial<LockWorkload> & { isBusy?: boolean },
 ): LockWorkload {
-  const workload = randomWorkload(dice, locks, [50, 1_000, 3_000], [20, 500, 3_000, 8_000]);
+  const workload = isBusy
+    ? randomWorkload(dice, locks, [1, 50], [5, 20, 60])
+    : randomWorkload(dice, locks, [50, 1_000, 3_000], [20, 500, 3_000, 8_000]);
   return { ...workload, reads, permits, limits };
 }
 

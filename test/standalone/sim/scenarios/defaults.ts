@@ -64,6 +64,20 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
   servers,
 ];
 
+/** A long and fast queue, in which waiters filter their watches, and releases rejoin the queue. */
+export const busy = stagedScenario('busy', {
+  ...BASE_CONFIG,
+  locks: ['x'],
+  processes: 10,
+  supervised: 0.3,
+  isBusy: true,
+  rounds: [
+    { trouble: 15_000, calm: 5_000 },
+    { trouble: 15_000, calm: 35_000 },
+  ],
+  faults: { ...COMMON_FAULTS, ...UNSAFE_ACTIONS },
+});
+
 const LIMITED: ScenarioConfig = { ...BASE_CONFIG, limits: 0.5 };
 
 /**

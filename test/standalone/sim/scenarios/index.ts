@@ -4,7 +4,7 @@ import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
-import { DEFAULT_SCENARIOS, limits, rests } from './defaults.ts';
+import { busy, DEFAULT_SCENARIOS, limits, rests } from './defaults.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
@@ -12,6 +12,7 @@ import { shared } from './shared.ts';
 /** Scenarios that run only if they are selected by name. */
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
   availability,
+  busy,
   doubt,
   jobs,
   limits,

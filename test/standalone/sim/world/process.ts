@@ -28,6 +28,7 @@ import { serviceNames } from '../../../../src/lock-server/server/service-names.t
 import { serve } from '../../../../src/lock-server/server/serve.ts';
 import { Groups } from '../../../../src/primitives/group/group.ts';
 import { MAX_HOLD_WATCHES, type HoldSpec } from '../../../../src/primitives/lock/context.ts';
+import { LabelPolicy } from '../../../../src/primitives/lock/label-policy.ts';
 import type { AcquireOptions, Lock, TryOptions } from '../../../../src/primitives/lock/lock.ts';
 import { Locks } from '../../../../src/primitives/lock/locks.ts';
 import { ReadWriteLock } from '../../../../src/primitives/lock/read-write-lock.ts';
@@ -142,6 +143,7 @@ export class VirtualProcess {
       sessions,
       deaths,
       holdWatches: { left: MAX_HOLD_WATCHES },
+      labelPolicy: new LabelPolicy(deps.clock),
       reportedDeadlocks: new Set<string>(),
       tasks,
       status: this.#status,

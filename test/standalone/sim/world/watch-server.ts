@@ -3,8 +3,7 @@ import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts'
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { done, refused } from './responses.ts';
 import type { ApiServer } from './control-plane.ts';
-import { jsonOf } from './objects.ts';
-import { lineOf } from './store.ts';
+import { lineOf, type StoreEvent } from './store.ts';
 import { WatchConnection, type OpenWatch } from './watch-connection.ts';
 import type { World } from './world.ts';
 
@@ -25,8 +24,10 @@ export function openWatch(
   if (initial && !world.watchList) {
     return refused(422, 'Invalid', 'sendInitialEvents: Forbidden: sendInitialEvents is forbidden');
   }
+  const linesOf = (event: StoreEvent): string[] => selectedLines(event, query.labelSelector);
+  const send = (event: StoreEvent): void => linesOf(event).forEach((line) => connection.send(line));
   const connection = new WatchConnection({ world, host, server, open }, name, (count) =>
-    store.eventsOf(name).slice(-count).map(lineOf),
+    store.eventsOf(name).slice(-count).flatMap(linesOf),
   );
   if (world.buffersWatches) {
     connection.silence();
@@ -45,21 +46,21 @@ export function openWatch(
     const known = events.length - (server.lag > 0 ? Math.min(world.cacheLag, events.length) : 0);
     const last = events[known - 1];
     if (last && last.type !== 'DELETED') {
-      connection.send(`{"type":"ADDED","object":${jsonOf(last.lease)}}`);
+      send({ ...last, type: 'ADDED', before: undefined });
     }
     const [next] = events.slice(known);
     if (initial || (bookmarks && world.watchList)) {
       connection.send(bookmark(next ? next.version - 1 : store.revision, true));
     }
-    for (const event of events.slice(known)) connection.send(lineOf(event));
+    for (const event of events.slice(known)) send(event);
   } else if (Number(from) < oldestOf(world, server)) {
     connection.expire();
   } else {
     for (const event of store.eventsOf(name)) {
-      if (event.version > Number(from)) connection.send(lineOf(event));
+      if (event.version > Number(from)) send(event);
     }
   }
-  connection.onClose(store.subscribe(name, (event) => connection.send(lineOf(event))));
+  connection.onClose(store.subscribe(name, send));
   const beat = (): void => {
     cancelBeat = time.schedule(BOOKMARK_EVERY_MS, beat);
     connection.send(bookmark(store.revision, false));
@@ -69,6 +70,22 @@ export function openWatch(
   const lifetime = Number(query.timeoutSeconds ?? '1800') * 1_000;
   connection.onClose(time.schedule(lifetime, () => connection.finish()));
   return done(connection.stream, world.controlPlane.wall());
+}
+
+/**
+ * Returns the event as a watch with this selector reports it, if at all. Like Kubernetes, reports the removal of the
+ * label as a deletion, with the previous state at the new resourceVersion.
+ */
+function selectedLines(event: StoreEvent, label: string | undefined): string[] {
+  if (label === undefined) return [lineOf(event)];
+  const { type, lease, before } = event;
+  const matched = before?.metadata.labels?.[label] !== undefined;
+  if (lease.metadata.labels?.[label] !== undefined) {
+    return [lineOf({ type: type === 'MODIFIED' && !matched ? 'ADDED' : type, lease })];
+  }
+  if (!matched) return [];
+  const metadata = { ...before.metadata, resourceVersion: String(event.version) };
+  return [lineOf({ type: 'DELETED', lease: { ...before, metadata } })];
 }
 
 /** The oldest version from which a watch of any Lease may begin. */

@@ -95,7 +95,7 @@ export const fencing: Rules = {
         file: 'src/primitives/lock/holder-entry.ts',
         find: `
           this.#end();
-          return release(this.#target, this.#grant.attempt);
+          return release(this.#target, this.#grant.attempt, { rejoin });
         `,
         replace: `
           const confirmed = await release(this.#target, this.#grant.attempt);
@@ -106,7 +106,7 @@ export const fencing: Rules = {
       {
         file: 'src/primitives/lock/cohort.ts',
         find: `try {
-      return await this.#track(entry.release());
+      return await this.#track(entry.release(rejoin));
     } finally {
       this.#entries.delete(entry);
       this.#scheduleCleanup(entry.attempt);

@@ -74,8 +74,8 @@ export const locks: Rules = {
     without:
       'A process stops for a while after it has read its grant. Then it holds a lock that others have had since.',
     file: 'src/primitives/lock/acquisition.ts',
-    find: 'grant && session.valid',
-    replace: 'grant',
+    find: 'grant?.attempt.session.valid === true',
+    replace: 'grant !== undefined',
     shownBy: { scenario: 'locks', seeds: [393, 693] },
   },
   'watch-is-trusted': {

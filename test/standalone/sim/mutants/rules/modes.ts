@@ -70,7 +70,7 @@ export const modes: Rules = {
     rule: 'Like a CREATE, this write may be in doubt',
     without: 'A wait is cancelled, and a late write adds its entry.',
     file: 'src/primitives/lock/acquisition.ts',
-    find: "this.#markIfInDoubt('enter', outcome);",
+    find: "markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);",
     replace: '',
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },

@@ -1,0 +1,43 @@
+import { isConflict, isMissing, type Outcome } from '../../kube/outcome.ts';
+import { guardRejectsLabels } from '../../kube/principal.ts';
+import { isTemporary } from '../../kube/status-error.ts';
+import { LABELED_WAITERS } from '../../protocol/front-labels.ts';
+import type { Clock } from '../../util/clock.ts';
+
+/** In a shorter queue, almost all waiters are at the front, so labels would save little. */
+const MIN_WAITERS_AHEAD = 4;
+/** After this time, the policy that rejected the labels may have been upgraded. */
+const RETRY_AFTER_MS = 600_000;
+
+/** Decides whether this process uses front labels in one namespace. An older guard rejects them. */
+export class LabelPolicy {
+  readonly #clock: Clock;
+  #retryAt = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isAllowed(): boolean {
+    return this.#clock.now() >= this.#retryAt;
+  }
+
+  /**
+   * Whether a new queue entry asks for a label.
+   *
+   * @param isFiltered - whether the watch already selects the label. A lower threshold then avoids reopening it
+   */
+  asksAt(position: number, isFiltered: boolean): boolean {
+    return this.isAllowed && position >= (isFiltered ? LABELED_WAITERS : MIN_WAITERS_AHEAD);
+  }
+
+  /** Records the outcome of a write that changes labels. */
+  record(outcome: Outcome<unknown>): void {
+    if (outcome.kind !== 'refused') return;
+    const isPermanent = !isConflict(outcome) && !isMissing(outcome) && !isTemporary(outcome);
+    // `handOver()` reports a denial by the guard as a conflict.
+    if (isPermanent || guardRejectsLabels(outcome.message)) {
+      this.#retryAt = this.#clock.now() + RETRY_AFTER_MS;
+    }
+  }
+}

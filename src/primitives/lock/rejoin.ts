@@ -1,0 +1,72 @@
+import { isConflict, type Outcome } from '../../kube/outcome.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import { remainingQueue, type RecordUpdate } from '../../protocol/settle.ts';
+import type { Session } from '../../session/session.ts';
+import type { Attempt, LockTarget } from './context.ts';
+import { MAX_WAITERS } from './long-queue.ts';
+import { hasConflictingSpec } from './spec-conflict.ts';
+import { markIfInDoubt, queueAnnotation, writeSettlement } from './writes.ts';
+
+/** An attempt that a release has added to the queue, or has tried to add. */
+export interface Rejoined {
+  readonly attempt: Attempt;
+  /** The uid of the lock's Lease. */
+  readonly uid: string;
+  /** The change counter of the `LeaseView` when the write was sent. */
+  readonly changes: number;
+}
+
+/**
+ * Joins the queue in the write that releases the lock, for the next caller of this process. See "Rejoin" in
+ * docs/protocol.md.
+ */
+export class Rejoin {
+  readonly #target: LockTarget;
+  readonly #session: Session;
+  readonly #data: string | undefined;
+  #result: Rejoined | undefined;
+  #hasFailed = false;
+
+  constructor(target: LockTarget, session: Session, data: string | undefined) {
+    this.#target = target;
+    this.#session = session;
+    this.#data = data;
+  }
+
+  /** Must be passed to `acquire()` after the release, even if no caller waits any more. Nothing else ends the attempt. */
+  get result(): Rejoined | undefined {
+    return this.#result;
+  }
+
+  /** Sends the release with the new queue entry. Returns undefined, and sends nothing, if the join must be separate. */
+  write(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> | undefined {
+    if (settlement.granted.length === 0) return undefined;
+    if (this.#hasFailed || !this.#session.open) return undefined;
+    // Leave the free slot of a full queue to the processes that wait outside.
+    if (record.queue.length >= MAX_WAITERS) return undefined;
+    return hasConflictingSpec(this.#target, record) ? undefined : this.#send(record, settlement);
+  }
+
+  async #send(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> {
+    const target = this.#target;
+    const attempt =
+      this.#result?.attempt ?? this.#session.newAttempt(target.name.lease, this.#data);
+    this.#result = { attempt, uid: record.uid, changes: target.view.changes };
+    const position = remainingQueue(record, settlement).length;
+    const annotations = {
+      ...settlement.annotations,
+      ...queueAnnotation(target, attempt, record.version, position),
+    };
+    // A handover patch would not conflict with a concurrent join, which the new entry could then overtake.
+    const outcome = await writeSettlement(target, record, { ...settlement, annotations });
+    if (outcome.kind === 'done') {
+      const lock = target.name.original;
+      target.context.deps.observe({ type: 'waiting', lock, attempt: attempt.id, position });
+    } else {
+      markIfInDoubt(target, attempt, 'join', outcome);
+      // The new entry may be the cause, as with a limit of the guard. It must not prevent the release.
+      this.#hasFailed = !isConflict(outcome);
+    }
+    return outcome;
+  }
+}
