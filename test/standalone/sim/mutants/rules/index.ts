@@ -1,4 +1,5 @@
 import type { Mutant } from '../mutant.ts';
+import { busyLocks } from './busy-locks.ts';
 import { death } from './death.ts';
 import { doubt } from './doubt.ts';
 import { elections } from './elections.ts';
@@ -20,6 +21,7 @@ import { supervisor } from './supervisor.ts';
 export const MUTANTS: readonly Mutant[] = [
   sessions,
   locks,
+  busyLocks,
   modes,
   death,
   supervisor,

@@ -1,0 +1,238 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { Held } from '../../../src/primitives/lock/held.ts';
+import { askingForLabel } from '../../../src/protocol/front-labels.ts';
+import { parseRecord, QUEUE_PREFIX, RELEASE_PREFIX } from '../../../src/protocol/record.ts';
+import type { Fault } from '../sim/world/network.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import {
+  FORBIDDEN,
+  MINUTE,
+  TTL,
+  guardDenial,
+  must,
+  outcomeOf,
+  rejection,
+} from './world/helpers.ts';
+import { World } from './world/world.ts';
+
+const PROCESSES = 8;
+const FRONT = 'front.leasehold.dev/';
+/** Enough for a few requests, and much less than the interval of the poll. */
+const PROMPT_MS = 250;
+const POLL_MS = 2_000;
+
+interface Caller {
+  readonly process: VirtualProcess;
+  readonly granted: Promise<Held>;
+  readonly cancel: () => void;
+}
+
+/** Processes that take turns on lock `x`. */
+class BusyLock extends World {
+  /** The holder, followed by the waiters in their order of arrival. */
+  readonly callers: Caller[] = [];
+  /** The label selector of each watch that a process has opened on the lock. */
+  readonly selectors = new Map<VirtualProcess, () => (string | undefined)[]>();
+
+  async start(processes = PROCESSES): Promise<this> {
+    for (let index = 0; index < processes; index += 1) {
+      const process = this.process(`p${String(index)}`);
+      const { mock } = vi.spyOn(process.requests, 'openWatch');
+      this.selectors.set(process, () =>
+        mock.calls
+          .filter(([, query]) => query.fieldSelector === 'metadata.name=x')
+          .map(([, query]) => query.labelSelector),
+      );
+      await this.enqueue(process);
+    }
+    await this.rotate(2 * processes);
+    return this;
+  }
+
+  async enqueue(process: VirtualProcess): Promise<void> {
+    const cancellation = new AbortController();
+    const granted = process.acquire('x', { signal: cancellation.signal });
+    void outcomeOf(granted);
+    this.callers.push({ process, granted, cancel: () => cancellation.abort() });
+    await this.time.advance(30);
+  }
+
+  /** Fails unless the first caller holds the lock in time. Then releases the lock. */
+  async serve(limit = PROMPT_MS): Promise<VirtualProcess> {
+    const { process, granted } = must(this.callers.shift());
+    await this.acquireAndRelease(granted, limit);
+    return process;
+  }
+
+  async rotate(turns: number, holdMs = 0): Promise<void> {
+    for (let turn = 0; turn < turns; turn += 1) {
+      await this.time.advance(holdMs);
+      await this.enqueue(await this.serve());
+    }
+  }
+
+  get record() {
+    return parseRecord(must(this.store.peek('x')));
+  }
+
+  get labels(): string[] {
+    const { labels = {} } = this.record.lease.metadata;
+    return Object.keys(labels).filter((key) => key.startsWith(FRONT));
+  }
+
+  /** The indexes of the callers whose watch is filtered. */
+  get filtered(): number[] {
+    return this.callers.flatMap(({ process }, index) =>
+      must(this.selectors.get(process))().at(-1) === undefined ? [] : [index],
+    );
+  }
+
+  removeLabels(): void {
+    const labels = Object.fromEntries(this.labels.map((key) => [key, null]));
+    this.store.editByHand('x', { labels });
+  }
+}
+
+describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList) => {
+  async function busyLock(): Promise<BusyLock> {
+    const world = await new BusyLock({ watchList }).start();
+    expect(world.filtered).toHaveLength(PROCESSES);
+    return world;
+  }
+
+  it('labels the holder and the next two waiters', async () => {
+    const { record, labels } = await busyLock();
+    const front = [...record.holders, ...record.queue.slice(0, 2)];
+    expect(labels.sort()).toEqual(front.map(({ session }) => FRONT + session.slice(-8)).sort());
+  });
+
+  it('takes one read and two writes per turn, and no new watch', async () => {
+    const world = await busyLock();
+    const before = world.requestsOn('x').length;
+    await world.rotate(100);
+    const verbs = world.requestsOn('x').map((request) => request.split(' ')[1]);
+    expect(verbs.slice(before).join('')).toBe('patchgetpatch'.repeat(100));
+    await world.closeAll(...world.processes);
+  });
+
+  it('queues a process behind those that joined while it received no events', async () => {
+    const world = await busyLock();
+    const late = await world.serve();
+    await world.rotate(3);
+    await world.enqueue(late);
+    expect(world.record.queue.at(-1)?.session).toContain(`${late.name}-`);
+  });
+
+  it('notifies a waiter at once if all labeled waiters cancel', async () => {
+    const world = await busyLock();
+    for (const { cancel } of world.callers.splice(1, 3)) cancel();
+    await world.time.advance(50);
+    await world.serve();
+    expect((await world.time.settled(must(world.callers[0]).granted, 10)).valid).toBe(true);
+  });
+
+  it('recovers one poll later if all labeled processes die', async () => {
+    const world = await busyLock();
+    for (const { process } of world.callers.splice(0, 3)) process.crash();
+    const { took } = await world.timed(must(world.callers[0]).granted);
+    // The third waiter observes a holder after 3 s.
+    expect(took).toBeLessThan(POLL_MS + 3_000 + TTL + 1_000);
+  });
+
+  it('finds a grant by polling if the watch is silent', async () => {
+    const world = await busyLock();
+    const { process, granted } = must(world.callers[4]);
+    for (const watch of process.requests.watches) watch.silence();
+    await world.rotate(4);
+    expect((await world.time.settled(granted, POLL_MS)).valid).toBe(true);
+  });
+
+  it('keeps the holder if somebody removes the labels, and still delivers a release request', async () => {
+    const world = await busyLock();
+    const held = await must(world.callers[0]).granted;
+    world.removeLabels();
+    const annotations = { [RELEASE_PREFIX + must(world.record.holders[0]).id]: 'maintenance' };
+    await world.time.advance(10);
+    world.store.editByHand('x', { annotations });
+    await world.time.advance(50);
+    expect(held.valid).toBe(true);
+    expect(held.releaseRequested.aborted).toBe(true);
+    await world.rotate(PROCESSES);
+  });
+
+  it('notifies the holder at once if the Lease is deleted, and all waiters queue again', async () => {
+    const world = await busyLock();
+    const held = await must(world.callers[0]).granted;
+    world.store.removeByHand('x');
+    await world.time.advance(50);
+    expect(held.valid).toBe(false);
+    await world.time.advance(POLL_MS + PROMPT_MS);
+    expect([...world.holders('x'), ...world.queue('x')]).toHaveLength(PROCESSES - 1);
+  });
+
+  it('does not filter behind a waiter that sets no labels, such as an older client', async () => {
+    const world = await busyLock();
+    const { id, text } = must(world.record.queue.at(-1));
+    const annotations = { [QUEUE_PREFIX + id]: text.replace(' label=1', '') };
+    world.store.editByHand('x', { annotations });
+    await world.rotate(2);
+    expect(world.filtered).toEqual([0, 1, 2, 3, 4, 5]);
+  });
+
+  it('does not filter for a process that joins at the front', async () => {
+    const world = await busyLock();
+    const early = await world.serve();
+    while (world.callers.length > 1) await world.serve();
+    await world.enqueue(early);
+    expect(world.filtered).toEqual([0]);
+  });
+
+  it('stops polling while one process holds for long', async () => {
+    const world = await busyLock();
+    await world.time.advance(3_000);
+    expect(world.filtered).toEqual([1, 2]);
+    expect((await world.sentWithin(8_000)).filter(({ name }) => name === 'x')).toEqual([]);
+  });
+
+  it('stops filtering when handovers become slow', async () => {
+    const world = await busyLock();
+    await world.rotate(2 * PROCESSES, 700);
+    expect(world.filtered).toEqual([]);
+  });
+
+  it('names no former holder in a timeout', async () => {
+    const world = await busyLock();
+    const failure = rejection((await world.serve()).acquire('x', { timeout: 100 }));
+    expect(String(await world.time.settled(failure))).toContain('busy, with about 7 waiters');
+  });
+});
+
+it('a lock with a short queue has no front labels', async () => {
+  const world = await new BusyLock().start(5);
+  expect([world.labels, world.filtered]).toEqual([[], []]);
+});
+
+it.for<[string, Fault]>([
+  ['an older guard', guardDenial('role')],
+  ['a webhook', FORBIDDEN],
+  ['another admission policy', { kind: 'refuse', status: 422, reason: 'Invalid' }],
+])('a busy lock works without front labels while %s rejects them', async ([, fault]) => {
+  const world = new BusyLock();
+  const allow = world.injectEach(({ body }) => JSON.stringify(body ?? '').includes(FRONT), fault);
+  await world.start();
+  const rejections = () => world.requests.filter((request) => request.fault).length;
+  const before = rejections();
+  await world.rotate(2 * PROCESSES);
+  expect(rejections()).toBe(before);
+  expect([...world.selectors.values()].flatMap((all) => all().filter(Boolean))).toEqual([]);
+
+  allow();
+  await world.time.advance(10 * MINUTE);
+  await world.rotate(3 * PROCESSES);
+  expect(world.filtered).toHaveLength(PROCESSES);
+});
+
+it("an entry asks for no label if it would exceed the guard's size limit", () => {
+  expect(askingForLabel('x'.repeat(568))).toHaveLength(576);
+  expect(askingForLabel('x'.repeat(569))).toHaveLength(569);
+});
