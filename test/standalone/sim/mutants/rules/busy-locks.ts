@@ -53,7 +53,7 @@ export const busyLocks: Rules = {
     shownBy: FRONT_LABELS,
   },
   'new-holder-has-no-label': {
-    rule: 'for the new holder and the next two waiters',
+    rule: 'the front of the queue watches every change / for the new holder and the next two waiters',
     without: 'A waiter misses its grant.',
     file: 'src/protocol/front-labels.ts',
     find: '[...update.granted, ...remainingQueue',
