@@ -1,5 +1,6 @@
 import type { Lease } from '../../src/protocol/lease.ts';
 import { manifestsOf } from '../docs/manifests.ts';
+import type { Manifest } from '../helm/manifests.ts';
 import type { ClusterAccess } from './access.ts';
 import { kubeconfigFile, podOf } from './application.ts';
 import type { ApiResponse, Method, RequestOptions } from './client.ts';
@@ -64,10 +65,7 @@ export class Guarded implements AsyncDisposable {
   /** @param labelled - whether the guard label is on the whole namespace, or only on Leases that the test labels */
   static async open(labelled: 'namespace' | 'leases' = 'namespace'): Promise<Guarded> {
     const cluster = await sharedCluster();
-    const { resources } = await cluster.expect<{ resources: { name: string }[] }>('GET', GROUP);
-    const canMark = resources.some(({ name }) => name === 'mutatingadmissionpolicies');
-    const directories = ['guard-cache', 'guard', ...(canMark ? ['guard-1.36'] : [])];
-    return Guarded.install(cluster, directories, labelled);
+    return Guarded.install(cluster, await guardDirectories(cluster), labelled);
   }
 
   /** @param directories - subdirectories of `deploy`, in the order in which a user applies them */
@@ -76,20 +74,16 @@ export class Guarded implements AsyncDisposable {
     directories: readonly string[],
     labelled: 'namespace' | 'leases' = 'namespace',
   ): Promise<Guarded> {
-    // If several directories define the same object, apply only the last definition. Otherwise a test could run while
-    // the API server still enforces an earlier definition.
-    const manifests = new Map(
-      manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)).map((manifest) => [
-        `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
-        manifest,
-      ]),
-    );
-    for (const [path, manifest] of manifests) {
-      const contentType = 'application/apply-patch+yaml';
-      const query = '?fieldManager=test&force=true';
-      await cluster.expect('PATCH', path + query, manifest, { contentType });
-    }
-    const namespace = await cluster.createNamespace();
+    await applyGuard(cluster, manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)));
+    return Guarded.enforce(cluster, await cluster.createNamespace(), labelled);
+  }
+
+  /** Puts a namespace under a guard that is already installed. */
+  static async enforce(
+    cluster: ClusterAccess,
+    namespace: string,
+    labelled: 'namespace' | 'leases' = 'namespace',
+  ): Promise<Guarded> {
     const guarded = new Guarded(cluster, namespace);
     if (labelled === 'namespace') await guarded.label(ENFORCED);
     const probes = labelled === 'namespace' ? [{}, { 'leasehold.dev/role': 'lock' }] : [ENFORCED];
@@ -163,5 +157,31 @@ export class Guarded implements AsyncDisposable {
         (message) => message.includes('leasehold-guard'),
       );
     }
+  }
+}
+
+/** Returns the subdirectories of `deploy` that a user applies to this cluster, in order. */
+export async function guardDirectories(cluster: ClusterAccess): Promise<string[]> {
+  const { resources } = await cluster.expect<{ resources: { name: string }[] }>('GET', GROUP);
+  const canMark = resources.some(({ name }) => name === 'mutatingadmissionpolicies');
+  return ['guard-cache', 'guard', ...(canMark ? ['guard-1.36'] : [])];
+}
+
+export async function applyGuard(
+  cluster: ClusterAccess,
+  manifests: readonly Manifest[],
+): Promise<void> {
+  // If several manifests define the same object, apply only the last definition. Otherwise a test could run while
+  // the API server still enforces an earlier definition.
+  const byPath = new Map(
+    manifests.map((manifest) => [
+      `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
+      manifest,
+    ]),
+  );
+  for (const [path, manifest] of byPath) {
+    const contentType = 'application/apply-patch+yaml';
+    const query = '?fieldManager=test&force=true';
+    await cluster.expect('PATCH', path + query, manifest, { contentType });
   }
 }

@@ -81,8 +81,8 @@ export class MixedCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Uses an API server that the caller has started. */
-  static async on(kubeconfig: string): Promise<MixedCluster> {
+  /** Uses an API server that the caller has started. Without a path, the caller must write the file `kubeconfig`. */
+  static async on(kubeconfig?: string): Promise<MixedCluster> {
     return new MixedCluster(await mkdtemp(join(tmpdir(), 'leasehold-party-')), kubeconfig);
   }
 

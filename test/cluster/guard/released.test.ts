@@ -1,0 +1,69 @@
+import { beforeAll, expect, test } from 'vitest';
+import { applyGuard, Guarded, guardDirectories } from '../../../harness/cluster/guarded.ts';
+import { client } from '../../../harness/cluster/helpers.ts';
+import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
+import { manifestsOf } from '../../../harness/docs/manifests.ts';
+import type { Manifest } from '../../../harness/helm/manifests.ts';
+import { mergePatch } from '../../../src/testing/api-server/patch.ts';
+import { serveLongQueue } from '../../integration/any-server/busy-lock.ts';
+import { directoryOf, findReleased } from '../../release/compatibility/builds.ts';
+import { COMMITS } from '../../release/compatibility/releases.ts';
+
+/** Tests the current library under the guards of the released versions. Each guard has its own namespace on one server. */
+
+let cluster: Cluster;
+
+beforeAll(findReleased, 900_000);
+
+beforeAll(async () => {
+  cluster = await startCluster();
+  return () => cluster.stop();
+});
+
+beforeAll(async () => {
+  const directories = await guardDirectories(cluster);
+  for (const commit of COMMITS) {
+    const patterns = directories.map((name) => `${directoryOf(commit)}/deploy/${name}/*.yaml`);
+    await applyGuard(
+      cluster,
+      manifestsOf(...patterns).map((one) => scopedTo(commit, one)),
+    );
+  }
+});
+
+/** Gives an object a unique name, and restricts a binding to the namespace. The rules stay unchanged. */
+function scopedTo(namespace: string, manifest: Manifest): Manifest {
+  const renamed = { ...manifest, metadata: { name: `${manifest.metadata.name}-${namespace}` } };
+  if (!manifest.kind.endsWith('PolicyBinding')) return renamed;
+  const { policyName } = manifest.spec as { policyName: string };
+  const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': namespace } };
+  const change = {
+    policyName: `${policyName}-${namespace}`,
+    matchResources: { namespaceSelector },
+  };
+  return { ...renamed, spec: mergePatch(manifest.spec, change) };
+}
+
+test.for(COMMITS)(
+  'under the guard of %s, a long queue is served in order and without labels',
+  async (commit) => {
+    const guarded = await Guarded.enforce(cluster, await cluster.createNamespace(commit));
+    const handovers = await serveLongQueue(guarded, async (name) => {
+      const { kubeconfig } = await guarded.pod(name);
+      return (await client(cluster, guarded.namespace, { kubeconfig })).leasehold;
+    });
+    expect(handovers).toEqual([
+      { holder: 'b', queue: 'cdefgh', labels: '' },
+      // The guard accepts the rejoin of `b`.
+      { holder: 'c', queue: 'defghb', labels: '' },
+      { holder: 'd', queue: 'efghb', labels: '' },
+      // The guard rejects the labels in the rejoin of `d`, which then joins by a separate write.
+      { holder: 'e', queue: 'fghb', labels: '' },
+      { holder: 'f', queue: 'ghbd', labels: '' },
+      { holder: 'g', queue: 'hbd', labels: '' },
+      { holder: 'h', queue: 'bd', labels: '' },
+      { holder: 'b', queue: 'd', labels: '' },
+      { holder: 'd', queue: '', labels: '' },
+    ]);
+  },
+);
