@@ -159,8 +159,8 @@ spec:
         && text.matches(' fence=[0-9]{1,19} ')) .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
     - name: labelsFront
       expression: >-
-        variables.holds && variables.granted.size() > 0 && object.metadata.?labels.orValue({}).filter(key,
-        key.startsWith('front.leasehold.dev/')).size() <= 3
+        variables.holds && variables.holdersBefore.exists(key, key in variables.removed) &&
+        object.metadata.?labels.orValue({}).filter(key, key.startsWith('front.leasehold.dev/')).size() <= 3
     - name: vacant
       expression: variables.holdersBefore.size() == 0
     - name: settler
@@ -241,7 +241,7 @@ spec:
       reason: Forbidden
       message: >-
         leasehold-guard/role: the labels on the Lease of a lock are immutable, except for up to 3 labels
-        front.leasehold.dev/* that its holder sets at a handover
+        front.leasehold.dev/* that its holder sets at its release
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]).all(name, variables.update && name in
         oldObject.metadata.?finalizers.orValue([])) && object.metadata.?ownerReferences.orValue([]) == [])

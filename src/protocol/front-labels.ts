@@ -43,14 +43,14 @@ export function frontLabelChanges(
  * must watch every change.
  */
 export function expectedLabel(record: LockRecord, index: number): string | undefined {
-  const { holders, queue } = record;
-  const [holder] = holders;
-  const own = queue[index];
-  if (!own || !holder) return undefined;
-  if (![holder, ...queue.slice(0, index + 1)].every(asksForLabel)) return undefined;
-  // The holder's label shows that no admission policy rejects the labels.
-  if (!hasLabel(record, labelOf(holder))) return undefined;
-  return index >= LABELED_WAITERS || hasLabel(record, labelOf(own)) ? labelOf(own) : undefined;
+  const own = record.queue[index];
+  if (!own || !asksForLabel(own)) return undefined;
+  const label = labelOf(own);
+  if (hasLabel(record, label)) return label;
+  const ahead = [...record.holders, ...record.queue.slice(0, index)];
+  if (index < LABELED_WAITERS || !ahead.every(asksForLabel)) return undefined;
+  // A label ahead shows that no admission policy rejects them.
+  return ahead.some((entry) => hasLabel(record, labelOf(entry))) ? label : undefined;
 }
 
 function hasLabel({ lease }: LockRecord, label: string): boolean {

@@ -1,4 +1,4 @@
-import type { LeaseOutcome } from '../outcome.ts';
+import { isMissing, type LeaseOutcome } from '../outcome.ts';
 import type { LeaseView } from './lease-view.ts';
 
 /**
@@ -40,7 +40,7 @@ export class Freshness {
 
   async read(): Promise<LeaseOutcome> {
     const read = await this.#view.read();
-    if (read.kind !== 'unknown') this.#atStart = this.#atRefusal = undefined;
+    if (read.kind === 'done' || isMissing(read)) this.#atStart = this.#atRefusal = undefined;
     return read;
   }
 }

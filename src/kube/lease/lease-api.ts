@@ -15,6 +15,7 @@ export interface LeasePatch {
     uid: string;
     /** If set, the patch applies only to this version of the Lease (compare-and-swap). */
     resourceVersion?: string;
+    labels?: Record<string, string | null>;
     annotations?: Record<string, string | null>;
   };
   spec?: Record<string, string | number | null>;

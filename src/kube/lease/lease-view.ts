@@ -8,6 +8,17 @@ import { watchLease, type LeaseWatch, type WatchListener } from './lease-watch.t
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
+interface WatchStatus {
+  readonly labelSelector: string | undefined;
+  /** Polls the Lease while the watch is lagging. Undefined for a filtered watch. */
+  readonly poller: FallbackPoller | undefined;
+  isSynced: boolean;
+}
+
+interface RunningWatch extends LeaseWatch {
+  readonly status: WatchStatus;
+}
+
 /**
  * Caches the latest known state of one Lease. The cache merges watch events, GET responses and write responses, which
  * arrive in any order. For example, the watch event of a write arrives before the write's response about half of the
@@ -27,11 +38,8 @@ export class LeaseView {
    * during the request.
    */
   #changes = 0;
-  #watch: LeaseWatch | undefined;
-  #labelSelector: string | undefined;
-  /** Polls the Lease while the watch is lagging. Undefined without a watch, or with a filtered one. */
-  #poller: FallbackPoller | undefined;
-  #synced = false;
+  /** The current watch comes last. The watch that it replaces runs until the current one works. */
+  #watches: readonly RunningWatch[] = [];
   #watchFailure: Failure | undefined;
 
   constructor(api: LeaseApi, name: string, deps: { clock: Clock; random: Random }) {
@@ -58,8 +66,10 @@ export class LeaseView {
         this.#lease = asLease(event.object(), this.name);
       } catch (error) {
         this.#known = false;
-        this.#synced = false;
-        this.#watch?.restart(error);
+        for (const { status, restart } of this.#watches) {
+          status.isSynced = false;
+          restart(error);
+        }
       }
     }
     return this.#known ? { lease: this.#lease } : undefined;
@@ -78,7 +88,7 @@ export class LeaseView {
    * state, which shows that the Lease matches.
    */
   get synced(): boolean {
-    return this.#synced;
+    return this.#watches.some(({ status }) => status.isSynced);
   }
 
   /** The failure of the watch's last connection attempt, if any. */
@@ -99,11 +109,11 @@ export class LeaseView {
   }
 
   get watching(): boolean {
-    return this.#watch !== undefined;
+    return this.#watches.length > 0;
   }
 
   get isFiltered(): boolean {
-    return this.#labelSelector !== undefined;
+    return this.#watches.some(({ status }) => status.labelSelector !== undefined);
   }
 
   /**
@@ -112,64 +122,28 @@ export class LeaseView {
    * @param labelSelector - filters the watch. While the view is not {@link synced}, the caller must then poll
    */
   startWatch(labelSelector?: string): void {
-    if (this.#watch && labelSelector === this.#labelSelector) return;
-    this.stopWatch();
-    this.#labelSelector = labelSelector;
-    let changesAtOpening = this.#changes;
+    if (this.watching && this.#watches.at(-1)?.status.labelSelector === labelSelector) return;
     // The failure of the previous watch may no longer apply.
     this.#watchFailure = undefined;
-    const { isFiltered } = this;
-    const poller = isFiltered
-      ? undefined
-      : new FallbackPoller(this.#deps.clock, (signal) => this.read({ signal }));
-    this.#poller = poller;
-    const listener: WatchListener = {
-      opening: () => {
-        changesAtOpening = this.#changes;
-        this.#synced = false;
-        poller?.expectEvent(false);
-      },
-      opened: () => {
-        const wasRefused = this.#watchFailure?.kind === 'refused';
-        this.#watchFailure = undefined;
-        if (wasRefused) this.#notify();
-      },
-      read: async (signal) => {
-        const outcome = await this.read({ signal });
-        const isRead = outcome.kind === 'done' || isMissing(outcome);
-        if (isRead && !isFiltered && !signal.aborted) this.#synced = true;
-        return outcome;
-      },
-      state: (state) => {
-        if (isFiltered) {
-          this.#acceptFiltered(state, changesAtOpening);
-          return;
-        }
-        this.#synced = true;
-        this.#acceptWatched(state, changesAtOpening);
-        if (state.version >= this.#version) poller?.caughtUp();
-      },
-      nothingToReport: () => {
-        // The initial GET found no Lease, so the watch has nothing to deliver and polling can stop. But keep polling if
-        // another request has found the Lease since then, because the watch has not delivered that Lease yet.
-        if (!this.#event && !this.#lease) poller?.caughtUp();
-      },
-      failed: (outcome) => {
-        this.#synced = false;
-        this.#watchFailure = outcome;
-        this.#notify();
-      },
-    };
-    this.#watch = watchLease(this.#api, this.name, this.#deps, listener, labelSelector);
+    const [previous] = this.#watches;
+    this.#stopWatchesExcept(previous?.status);
+    if (previous && previous.status.labelSelector === labelSelector) return;
+    const read = (signal: AbortSignal): Promise<LeaseOutcome> => this.read({ signal });
+    const poller =
+      labelSelector === undefined ? new FallbackPoller(this.#deps.clock, read) : undefined;
+    const status = { labelSelector, poller, isSynced: false };
+    const watch = watchLease(
+      this.#api,
+      this.name,
+      this.#deps,
+      this.#listenerOf(status),
+      labelSelector,
+    );
+    this.#watches = [...this.#watches, { ...watch, status }];
   }
 
   stopWatch(): void {
-    this.#watch?.stop();
-    this.#poller?.stop();
-    this.#watch = undefined;
-    this.#labelSelector = undefined;
-    this.#poller = undefined;
-    this.#synced = false;
+    this.#stopWatchesExcept(undefined);
   }
 
   /** Drops the cached Lease. Keeps its resourceVersion, so that older states are still ignored. */
@@ -180,7 +154,7 @@ export class LeaseView {
   }
 
   pauseWatch(delay: number): void {
-    this.#watch?.pause(delay);
+    this.#watches.at(-1)?.pause(delay);
   }
 
   /** Reads the Lease with a linearizable GET, and updates the view. */
@@ -214,11 +188,58 @@ export class LeaseView {
     if (version >= this.#version) this.#acceptAbsent(version);
   }
 
-  /** A filtered watch reports the removal of the label like a deletion, so it never proves that the Lease is missing. */
-  #acceptFiltered(state: WatchedState, changesAtOpening: number): void {
-    this.#synced = state.event !== undefined && state.version >= this.#version;
-    if (state.event) this.#acceptWatched(state, changesAtOpening);
-    else this.#notify();
+  #listenerOf(status: WatchStatus): WatchListener {
+    const { poller } = status;
+    const isFiltered = status.labelSelector !== undefined;
+    let changesAtOpening = this.#changes;
+    const established = (isSynced: boolean): void => {
+      status.isSynced = isSynced;
+      if (this.#watches[1]?.status === status) this.#stopWatchesExcept(status);
+    };
+    return {
+      opening: () => {
+        changesAtOpening = this.#changes;
+        status.isSynced = false;
+        poller?.expectEvent(false);
+      },
+      opened: () => {
+        const wasRefused = this.#watchFailure?.kind === 'refused';
+        this.#watchFailure = undefined;
+        if (wasRefused) this.#notify();
+      },
+      read: async (signal) => {
+        const outcome = await this.read({ signal });
+        if (outcome.kind === 'done' || isMissing(outcome)) established(!isFiltered);
+        return outcome;
+      },
+      state: (state) => {
+        // A filtered watch reports the removal of the label like a deletion, so it never proves that the Lease is missing.
+        const isFilteredOut = isFiltered && !state.event;
+        established(!isFiltered || (!isFilteredOut && state.version >= this.#version));
+        if (isFilteredOut) this.#notify();
+        else this.#acceptWatched(state, changesAtOpening);
+        if (state.version >= this.#version) poller?.caughtUp();
+      },
+      nothingToReport: () => {
+        // The initial GET found no Lease, so the watch has nothing to deliver and polling can stop. But keep polling if
+        // another request has found the Lease since then, because the watch has not delivered that Lease yet.
+        if (!this.#event && !this.#lease) poller?.caughtUp();
+      },
+      failed: (outcome) => {
+        status.isSynced = false;
+        this.#watchFailure = outcome;
+        this.#notify();
+      },
+    };
+  }
+
+  #stopWatchesExcept(kept: WatchStatus | undefined): void {
+    for (const { status, stop } of this.#watches) {
+      if (status === kept) continue;
+      stop();
+      status.poller?.stop();
+    }
+    this.#watches = this.#watches.filter(({ status }) => status === kept);
   }
 
   #acceptWatched(state: WatchedState, changesAtOpening: number): void {
@@ -257,8 +278,10 @@ export class LeaseView {
   #accepted(version: bigint, isWatched = false): void {
     // If this state came from a GET or a write, a healthy watch will soon deliver the same state. The poller starts
     // polling the Lease if that watch event does not arrive in time.
-    if (!isWatched) this.#poller?.expectEvent(true);
-    if (!isWatched && this.isFiltered) this.#synced = false;
+    for (const { status } of isWatched ? [] : this.#watches) {
+      if (status.poller) status.poller.expectEvent(true);
+      else status.isSynced = false;
+    }
     this.#known = true;
     this.#version = version;
     this.#changes += 1;

@@ -154,7 +154,7 @@ class Acquisition {
     this.#readAt = target.context.deps.clock.now();
     this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
     this.#longQueue = new LongQueue(target);
-    this.#filter = new WatchFilter(target.view, target.context.deps.clock);
+    this.#filter = WatchFilter.of(target.view, target.context.deps.clock);
     const { lease } = target.name;
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
@@ -235,7 +235,7 @@ class Acquisition {
     if (watchError) throw watchError;
     if (!this.#freshness.isStale) return;
     const read = await this.#freshness.read();
-    if (read.kind === 'unknown') await this.#backOff(read, 'read');
+    if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
   }
 
   /**

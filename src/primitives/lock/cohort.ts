@@ -27,6 +27,8 @@ import { checkBlockers } from './wait-monitor.ts';
  * caller knows without a request whether the lock is held.
  */
 const WATCH_LINGERS_MS = 5_000;
+/** After a rejoin has failed, typically by a conflict with other joins, the process joins separately for this long. */
+const REJOIN_BACKOFF_MS = 10_000;
 
 /**
  * The rules by which several callers in one process share a holder entry (the process's annotation in the lock's
@@ -107,6 +109,7 @@ export class Cohort implements Granter {
   readonly #pending = new Set<Promise<unknown>>();
   /** Whether the last acquisition ended without the lock. */
   #hasGivenUp = false;
+  #rejoinFailedAt = Number.NEGATIVE_INFINITY;
   #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
   /** Set when `close()` has finished. No request may be sent after that. */
@@ -367,11 +370,15 @@ export class Cohort implements Granter {
   /** Releases the entry. If a caller waits for that, the same write rejoins the queue. */
   #releaseEntry(entry: HolderEntry): Promise<boolean> {
     const { first } = this.#waiters;
-    if (!first || entry !== this.#blockingEntry) return this.#removeEntry(entry);
+    const isBackingOff = this.#clock.now() < this.#rejoinFailedAt + REJOIN_BACKOFF_MS;
+    if (!first || isBackingOff || entry !== this.#blockingEntry) return this.#removeEntry(entry);
     const rejoin = new Rejoin(this.target, entry.attempt.session, first.data);
     const { promise: releasing, resolve } = Promise.withResolvers<Rejoined | undefined>();
     this.#startAcquisition(first, releasing);
-    return this.#removeEntry(entry, rejoin).finally(() => resolve(rejoin.result));
+    return this.#removeEntry(entry, rejoin).finally(() => {
+      if (rejoin.hasFailed) this.#rejoinFailedAt = this.#clock.now();
+      resolve(rejoin.result);
+    });
   }
 
   async #removeEntry(entry: HolderEntry, rejoin?: Rejoin): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { isConflict, type Outcome } from '../../kube/outcome.ts';
+import type { Outcome } from '../../kube/outcome.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { remainingQueue, type RecordUpdate } from '../../protocol/settle.ts';
 import type { Session } from '../../session/session.ts';
@@ -38,10 +38,15 @@ export class Rejoin {
     return this.#result;
   }
 
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
   /** Sends the release with the new queue entry. Returns undefined, and sends nothing, if the join must be separate. */
   write(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> | undefined {
     if (settlement.granted.length === 0) return undefined;
-    if (this.#hasFailed || !this.#session.open) return undefined;
+    // Try only once. The new entry must not delay the release by repeated conflicts, or by a limit of the guard.
+    if (this.#result || !this.#session.open) return undefined;
     // Leave the free slot of a full queue to the processes that wait outside.
     if (record.queue.length >= MAX_WAITERS) return undefined;
     return hasConflictingSpec(this.#target, record) ? undefined : this.#send(record, settlement);
@@ -49,8 +54,7 @@ export class Rejoin {
 
   async #send(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> {
     const target = this.#target;
-    const attempt =
-      this.#result?.attempt ?? this.#session.newAttempt(target.name.lease, this.#data);
+    const attempt = this.#session.newAttempt(target.name.lease, this.#data);
     this.#result = { attempt, uid: record.uid, changes: target.view.changes };
     const position = remainingQueue(record, settlement).length;
     const annotations = {
@@ -64,8 +68,7 @@ export class Rejoin {
       target.context.deps.observe({ type: 'waiting', lock, attempt: attempt.id, position });
     } else {
       markIfInDoubt(target, attempt, 'join', outcome);
-      // The new entry may be the cause, as with a limit of the guard. It must not prevent the release.
-      this.#hasFailed = !isConflict(outcome);
+      this.#hasFailed = true;
     }
     return outcome;
   }

@@ -16,8 +16,8 @@ import { ExponentialBackoff } from '../../util/backoff.ts';
 /**
  * Normally one write both releases the lock and grants it to the next waiter. After this many rejections of that write,
  * the holder only removes its own entry, with a patch. The rejections may come from conflicts with another client, or
- * from the guard (admission policy). The patch needs no resourceVersion, and the guard always allows it. After twice as
- * many rejections, the session marks the attempt as abandoned.
+ * from the guard (admission policy). The patch needs no resourceVersion, and the guard always allows the removal. After
+ * twice as many rejections, the session marks the attempt as abandoned.
  */
 const MAX_REJECTIONS = 5;
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
@@ -156,16 +156,17 @@ async function writeRelease(
   // If other readers still hold the lock, this write cannot grant the lock to a waiter. So remove the entry with a
   // patch, which cannot conflict with the writes of other readers.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
+  const settlement = settle(record, deaths.isDead, attempt.id);
+  const mayLabel = holds && labelPolicy.isAllowed && settlement.action === 'write';
+  const labels = mayLabel ? frontLabelChanges(record, settlement) : undefined;
   if (rejections < MAX_REJECTIONS && holds && !isShared) {
-    const settlement = settle(record, deaths.isDead, attempt.id);
     // This cannot happen: removing a holder always changes the Lease.
     if (settlement.action === 'none')
       throw new Error('internal error: releasing the lock would not change its Lease');
     if (settlement.action === 'delete') return writeSettlement(target, record, settlement);
-    const labels = labelPolicy.isAllowed ? frontLabelChanges(record, settlement) : undefined;
     const update = { ...settlement, labels };
-    // After a rejection, use compare-and-swap, which every version of the guard accepts.
-    const write = rejections === 0 ? handOver : writeSettlement;
+    // After a rejection of the patch, use compare-and-swap, which every version of the guard accepts.
+    const write = rejections <= (rejoin?.hasFailed ? 1 : 0) ? handOver : writeSettlement;
     const outcome = await (rejoin?.write(record, update) ?? write(target, record, update));
     if (labels) labelPolicy.record(outcome);
     if (outcome.kind === 'done') {
@@ -175,7 +176,9 @@ async function writeRelease(
     }
     return outcome;
   }
-  const outcome = await removeEntries(target, attempt, record.uid);
+  // The labels notify the waiters that must now settle.
+  const outcome = await removeEntries(target, attempt, record.uid, labels);
+  if (labels) labelPolicy.record(outcome);
   if (outcome.kind !== 'done') return outcome;
   target.view.wrote(outcome.body);
   await settleEmpty(target);

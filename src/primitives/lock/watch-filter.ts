@@ -5,47 +5,66 @@ import type { Clock } from '../../util/clock.ts';
 
 /** A waiter that receives no events reads the lock this often, because those ahead may die or never set its label. */
 const POLL_MS = 2_000;
-/** The filter is removed unless a poll shows within this time that the queue has moved. */
+/** The filter is removed unless a poll shows within this time that the lock has changed hands. */
 const POLL_TIMEOUT_MS = 500;
-/** With slower handovers, the polls would cost the API server more than the events that the filter saves. */
-const MAX_HANDOVER_MS = 300;
+/**
+ * The mean times per handover at which filtering starts and stops. On a slow lock, the polls would cost the API server
+ * more than the events that the filter saves.
+ */
+const FAST_HANDOVER_MS = 150;
+const SLOW_HANDOVER_MS = 400;
+/** The mean is taken over this many handovers, or over `POLL_MS` if that is shorter. */
+const SAMPLE_HANDOVERS = 12;
 /** Each change of the filter opens a new watch, so a filter that was removed stays off for this long. */
 const COOLDOWN_MS = 5_000;
 
-/** When the filter of each lock was last removed. The watch and its filter outlive an attempt. */
-const removals = new WeakMap<LeaseView, number>();
+interface Progress {
+  readonly version: bigint;
+  readonly handovers: number;
+  readonly at: number;
+}
 
 /** Filters the watch of a waiter by its front label, while the waiter is far back in a fast queue. */
 export class WatchFilter {
+  static readonly #known = new WeakMap<LeaseView, WatchFilter>();
   readonly #view: LeaseView;
   readonly #clock: Clock;
-  #last: { readonly index: number; readonly at: number } | undefined;
-  /** Undefined until this waiter has advanced in the queue. */
-  #isFast: boolean | undefined;
+  #latest: Progress | undefined;
+  #sampleStart: Progress | undefined;
+  #handoverMs = Number.POSITIVE_INFINITY;
+  #removedAt = Number.NEGATIVE_INFINITY;
   #cancelPoll: (() => void) | undefined;
 
-  constructor(view: LeaseView, clock: Clock) {
+  /** Consecutive attempts share the filter, as they share the watch. */
+  static of(view: LeaseView, clock: Clock): WatchFilter {
+    const filter = WatchFilter.#known.get(view) ?? new WatchFilter(view, clock);
+    WatchFilter.#known.set(view, filter);
+    return filter;
+  }
+
+  private constructor(view: LeaseView, clock: Clock) {
     this.#view = view;
     this.#clock = clock;
   }
 
   /** @param index - the waiter's queue position, from 0 */
   update(record: LockRecord, index: number): void {
-    const hasAdvanced = this.#measure(index);
+    const before = this.#latest?.handovers;
+    this.#measure(record);
     const label = this.#isWorthwhile(index) ? expectedLabel(record, index) : undefined;
     if (label === undefined) {
       this.remove();
       return;
     }
     this.#view.startWatch(label);
-    if (hasAdvanced || !this.#cancelPoll) this.#schedulePoll();
+    if (this.#latest?.handovers !== before || !this.#cancelPoll) this.#schedulePoll();
   }
 
   /** Watches every change again. */
   remove(): void {
     this.stopPolling();
     if (!this.#view.isFiltered) return;
-    removals.set(this.#view, this.#clock.now());
+    this.#removedAt = this.#clock.now();
     this.#view.startWatch();
   }
 
@@ -55,19 +74,24 @@ export class WatchFilter {
   }
 
   #isWorthwhile(index: number): boolean {
+    if (this.#clock.now() < this.#removedAt + COOLDOWN_MS) return false;
     const isFar = index >= LABELED_WAITERS;
-    if (this.#view.isFiltered) return !isFar || this.#isFast !== false;
-    const removedAt = removals.get(this.#view) ?? Number.NEGATIVE_INFINITY;
-    return isFar && this.#isFast === true && this.#clock.now() >= removedAt + COOLDOWN_MS;
+    if (this.#view.isFiltered) return !isFar || this.#handoverMs <= SLOW_HANDOVER_MS;
+    return isFar && this.#handoverMs <= FAST_HANDOVER_MS;
   }
 
-  /** Returns whether the waiter has advanced. */
-  #measure(index: number): boolean {
-    const [last, at] = [this.#last, this.#clock.now()];
-    if (last?.index !== index) this.#last = { index, at };
-    if (!last || last.index <= index) return false;
-    this.#isFast = at - last.at <= (last.index - index) * MAX_HANDOVER_MS;
-    return true;
+  #measure({ version, lease }: LockRecord): void {
+    // Behind a filter, an unchanged cache does not show that the lock is unchanged.
+    if (version === this.#latest?.version) return;
+    const latest = { version, handovers: lease.spec?.leaseTransitions ?? 0, at: this.#clock.now() };
+    this.#latest = latest;
+    this.#sampleStart ??= latest;
+    // The count restarts if the Lease is created again.
+    const handovers = Math.max(0, latest.handovers - this.#sampleStart.handovers);
+    const elapsed = latest.at - this.#sampleStart.at;
+    if (handovers < SAMPLE_HANDOVERS && elapsed < POLL_MS) return;
+    this.#handoverMs = elapsed / handovers;
+    this.#sampleStart = latest;
   }
 
   #schedulePoll(): void {

@@ -10,7 +10,7 @@ import {
   RELEASE_PREFIX,
   type LockRecord,
 } from '../../protocol/record.ts';
-import { lockSpec, settle, type RecordChange } from '../../protocol/settle.ts';
+import { lockSpec, settle, type RecordChange, type RecordUpdate } from '../../protocol/settle.ts';
 import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
@@ -135,10 +135,12 @@ export function removeEntries(
   target: LockTarget,
   attempt: Attempt,
   uid: string,
+  labels?: RecordUpdate['labels'],
 ): Promise<LeaseOutcome> {
   return target.context.api.patch(target.name.lease, {
     metadata: {
       uid,
+      ...(labels ? { labels } : {}),
       annotations: {
         [QUEUE_PREFIX + attempt.id]: null,
         [HOLDER_PREFIX + attempt.id]: null,

@@ -152,10 +152,12 @@ describe('front labels cannot be added, changed or removed by', () => {
   test('a holder that keeps the lock', async () => {
     await expectLabelsRejected(victim, await labelledLock());
   });
+});
 
-  test('a holder that releases the lock without granting it', async () => {
-    await expectLabelsRejected(victim, await labelledLock(), { [holderKey(holder)]: null });
-  });
+test('a holder that releases the lock without granting it may change front labels', async () => {
+  const metadata = { annotations: { [holderKey(holder)]: null }, labels: { [A]: null, [B]: '' } };
+  const response = await attack(victim, await labelledLock(), { metadata });
+  expect(frontLabels(accepted(response))).toEqual([B]);
 });
 
 test('under the guard, the library labels the front of a long queue, and rejoins in one write', async () => {

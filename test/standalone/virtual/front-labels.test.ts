@@ -10,6 +10,7 @@ import {
   TTL,
   guardDenial,
   must,
+  on,
   outcomeOf,
   rejection,
 } from './world/helpers.ts';
@@ -20,6 +21,7 @@ const FRONT = 'front.leasehold.dev/';
 /** Enough for a few requests, and much less than the interval of the poll. */
 const PROMPT_MS = 250;
 const POLL_MS = 2_000;
+const OVERLOADED = { kind: 'refuse', status: 429 } as const;
 
 interface Caller {
   readonly process: VirtualProcess;
@@ -45,7 +47,7 @@ class BusyLock extends World {
       );
       await this.enqueue(process);
     }
-    await this.rotate(2 * processes);
+    await this.rotate(3 * processes);
     return this;
   }
 
@@ -123,6 +125,53 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     expect(world.record.queue.at(-1)?.session).toContain(`${late.name}-`);
   });
 
+  it('keeps the order if the read before a join is rejected', async () => {
+    const world = await busyLock();
+    const late = await world.serve();
+    await world.rotate(3);
+    world.injectOnce(on(late.name, 'get', 'x'), OVERLOADED);
+    await world.enqueue(late);
+    await world.time.advance(1_000);
+    expect(world.record.queue.at(-1)?.session).toContain(`${late.name}-`);
+  });
+
+  it('hands over promptly after a long hold, although new watches are rejected', async () => {
+    const world = await busyLock();
+    world.injectEach(({ verb }) => verb === 'watch', OVERLOADED);
+    await world.time.advance(3_000);
+    await world.rotate(2 * PROCESSES);
+    expect(world.labels).toHaveLength(3);
+  });
+
+  it('notifies the next waiter if conflicts force the holder to leave without a grant', async () => {
+    const world = await busyLock();
+    for (const { cancel } of world.callers.splice(1, 2)) cancel();
+    await world.time.advance(50);
+    const fromHolder = on(must(world.callers[0]).process.name, undefined, 'x');
+    world.injectEach(
+      (request) => fromHolder(request) && JSON.stringify(request.body ?? '').includes('spec'),
+      { kind: 'refuse', status: 409, reason: 'Conflict' },
+    );
+    await world.serve();
+    expect((await world.time.settled(must(world.callers[0]).granted, PROMPT_MS)).valid).toBe(true);
+  });
+
+  it('does not reopen watches if fast and slow handovers alternate', async () => {
+    const world = await busyLock();
+    const watches = () => world.requestsOn('x').filter((request) => request.endsWith('watch'));
+    const before = watches();
+    for (let turn = 0; turn < 40; turn += 1) await world.rotate(1, (turn % 2) * 450);
+    expect(watches()).toEqual(before);
+  });
+
+  it('names a stuck holder to a process that repeats short waits', async () => {
+    const world = await busyLock();
+    const process = await world.serve();
+    const wait = () => world.time.settled(rejection(process.acquire('x', { timeout: 1_000 })));
+    for (let count = 0; count < 5; count += 1) await wait();
+    expect(String(await wait())).toContain(`held by ${must(world.record.holders[0]).session}`);
+  });
+
   it('notifies a waiter at once if all labeled waiters cancel', async () => {
     const world = await busyLock();
     for (const { cancel } of world.callers.splice(1, 3)) cancel();
@@ -189,9 +238,9 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
 
   it('stops polling while one process holds for long', async () => {
     const world = await busyLock();
-    await world.time.advance(3_000);
+    await world.time.advance(5_000);
     expect(world.filtered).toEqual([1, 2]);
-    expect((await world.sentWithin(8_000)).filter(({ name }) => name === 'x')).toEqual([]);
+    expect((await world.sentWithin(6_000)).filter(({ name }) => name === 'x')).toEqual([]);
   });
 
   it('stops filtering when handovers become slow', async () => {
@@ -228,7 +277,7 @@ it.for<[string, Fault]>([
 
   allow();
   await world.time.advance(10 * MINUTE);
-  await world.rotate(3 * PROCESSES);
+  await world.rotate(4 * PROCESSES);
   expect(world.filtered).toHaveLength(PROCESSES);
 });
 

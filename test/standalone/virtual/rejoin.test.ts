@@ -1,10 +1,21 @@
 import { describe, expect, it } from 'vitest';
+import type { Held } from '../../../src/primitives/lock/held.ts';
 import { MAX_WAITERS } from '../../../src/primitives/lock/long-queue.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { FAULTS, deleteSessions, guardDenial, must, on, outcomeOf } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
+import type { World } from './world/world.ts';
 
 const SLOW = { kind: 'slow', there: 500, back: 1 } as const;
+
+/** Passes the lock between callers of process `b`, until it must let other processes go first. */
+async function useUpTurns({ time, b }: World, granted: Promise<Held>): Promise<Held> {
+  let held = await time.settled(granted);
+  for (let turn = 0; turn < 16; turn += 1) {
+    [held] = await time.settled(Promise.all([b.acquire('x'), held.release()]));
+  }
+  return held;
+}
 
 /** Process `b` has used up its turns on lock `x`. Process `c` waits, and so does another caller of `b`. */
 async function lastTurn() {
@@ -14,10 +25,7 @@ async function lastTurn() {
   const other = c.acquire('x');
   await time.advance(100);
   await time.settled(first.release());
-  let held = await time.settled(granted);
-  for (let turn = 0; turn < 16; turn += 1) {
-    [held] = await time.settled(Promise.all([b.acquire('x'), held.release()]));
-  }
+  const held = await useUpTurns(world, granted);
   const cancellation = new AbortController();
   const again = b.acquire('x', { signal: cancellation.signal, metadata: { order: 7 } });
   const before = world.requestsOn('x').length;
@@ -55,7 +63,23 @@ describe('a release while another caller of the process waits', () => {
       await time.advance(100);
     }
     await time.settled(released);
+    await time.advance(100);
     expect(waiters()).toEqual(['d', 'e', 'b']);
+  });
+
+  it('uses the handover patch after a conflict, also for the next release', async () => {
+    const { world, time, b, held, other, again, requests } = await lastTurn();
+    world.injectOnce(on('b', 'replace', 'x'), SLOW);
+    const last = world.d.acquire('x');
+    await time.settled(held.release());
+    await world.acquireAndRelease(other);
+    void world.c.acquire('x');
+    await world.acquireAndRelease(last);
+    const second = await useUpTurns(world, again);
+    void b.acquire('x');
+    await time.settled(second.release());
+    await time.advance(100);
+    expect(requests()).toEqual(['b replace', ...Array<string>(4).fill('b patch')]);
   });
 
   it.each(FAULTS)('serves both waiters and leaves no entry after the fault %j', async (fault) => {
@@ -105,7 +129,7 @@ describe('a release while another caller of the process waits', () => {
     world.injectOnce(on('b', 'replace', 'x'), guardDenial('full'));
     await time.settled(held.release());
     await time.advance(100);
-    expect(requests()).toEqual(['b replace', 'b get', 'b replace', 'b patch']);
+    expect(requests()).toEqual(['b replace', 'b get', 'b patch', 'b patch']);
     expect(waiters()).toEqual(['b']);
   });
 

@@ -98,7 +98,7 @@ spec:
         .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
     - name: labelsFront
       expression: >-
-        variables.holds && variables.granted.size() > 0
+        variables.holds && variables.holdersBefore.exists(key, key in variables.removed)
         && object.metadata.?labels.orValue({}).filter(key, key.startsWith('front.leasehold.dev/')).size() <= 3
     # Nobody holds: whoever comes settles.
     - name: vacant
@@ -186,14 +186,14 @@ spec:
       reason: Invalid
       message: 'leasehold-guard/size: the Lease of a lock may have at most 160 annotations'
     # leasehold.dev/settles is set by the policy leasehold-guard-mark of deploy/guard-1.36, and only makes the guard check more.
-    # A holder that hands the lock over labels the front of the queue. These labels only decide who gets watch events.
+    # A holder that releases the lock labels the front of the queue. These labels only decide who gets watch events.
     - expression: >-
         !variables.update || object.metadata.?labels == oldObject.metadata.?labels
         || [object, oldObject].all(lease, lease.metadata.?labels.orValue({}).all(key, key == 'leasehold.dev/settles'
         || object.metadata.?labels[?key] == oldObject.metadata.?labels[?key]
         || (key.startsWith('front.leasehold.dev/') && variables.labelsFront)))
       reason: Forbidden
-      message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable, except for up to 3 labels front.leasehold.dev/* that its holder sets at a handover'
+      message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable, except for up to 3 labels front.leasehold.dev/* that its holder sets at its release'
     # A finalizer that is already there, as from a controller with the verb steal, must not block the lock.
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]).all(name, variables.update && name in oldObject.metadata.?finalizers.orValue([]))

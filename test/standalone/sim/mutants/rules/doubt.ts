@@ -104,8 +104,11 @@ export const doubt: Rules = {
     without:
       'If the client cannot read the new record, it retries joining the old one in a hot loop.',
     file: 'src/primitives/lock/acquisition.ts',
-    find: "if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');",
-    replace: '',
+    find: `
+      await this.#target.view.read();
+      if (read.kind !== 'done' && !isMissing(read))
+    `,
+    replace: 'await this.#target.view.read(); if (false)',
     shownBy: { test: 'test/standalone/fuzz/conflicts.test.ts' },
   },
   'current-while-held-only': {
