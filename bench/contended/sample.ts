@@ -9,7 +9,9 @@ import { valueIn } from '../server-use.ts';
 import type { Site } from '../site.ts';
 import type { Turn, Workload } from './workload.ts';
 
-const warmUpMilliseconds = 3_000;
+const minWarmUpMilliseconds = 3_000;
+/** All processes start at once, and a long queue reaches its steady state only after a few rounds. */
+const warmUpMillisecondsPerProcess = 150;
 export const windowMilliseconds = 8_000;
 
 /** A handover is a turn that follows the turn of another process. */
@@ -26,8 +28,9 @@ const meanings = {
 
 export type Sample = Readonly<Record<keyof typeof meanings, number>>;
 
-export function window(): [from: number, until: number] {
-  const from = monotonic() + warmUpMilliseconds;
+export function window(processes = 1): [from: number, until: number] {
+  const from =
+    monotonic() + Math.max(minWarmUpMilliseconds, processes * warmUpMillisecondsPerProcess);
   return [from, from + windowMilliseconds];
 }
 
@@ -37,7 +40,7 @@ export async function sample(
   workers: readonly Worker[],
   workload: Workload,
 ): Promise<Sample> {
-  const [from, until] = window();
+  const [from, until] = window(workers.length);
   const run = { ...workload, lock: `busy-${randomUUID().slice(0, 8)}`, until };
   const [before, after, sessionWrites, all] = await Promise.all([
     usageAt(from, site, workers),

@@ -8,12 +8,6 @@ export type PatchOperation =
   | { readonly op: 'remove'; readonly path: string };
 
 /**
- * Processes that have left a full queue rejoin at its front, where a patch would often overtake them. So a long queue
- * is served by compare-and-swap.
- */
-const MAX_QUEUE_LENGTH = 32;
-
-/**
  * Returns a JSON patch by which an exclusive holder releases a lock and grants it to the next waiters. The patch tests
  * what the grant depends on instead of the resourceVersion, so it does not conflict with a process that joins the
  * queue. See "Handover" in docs/protocol.md.
@@ -30,7 +24,7 @@ export function handoverPatch(
   if (settlement.action !== 'write' || settlement.granted.length === 0) return undefined;
   if (holder?.mode !== 'exclusive' || record.holders.length > 1) return undefined;
   // The guard compares the new token with the holder's. The creator's entry has none.
-  if (holder.fence === undefined || record.queue.length > MAX_QUEUE_LENGTH) return undefined;
+  if (holder.fence === undefined) return undefined;
 
   const { metadata, spec } = record.lease;
   const settled = settledLease(record, settlement, now);
