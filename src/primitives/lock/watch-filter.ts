@@ -13,6 +13,8 @@ const POLL_TIMEOUT_MS = 500;
  */
 const FAST_HANDOVER_MS = 150;
 const SLOW_HANDOVER_MS = 400;
+/** With fewer waiters, the read before each join would cost more than the filter saves. */
+const MIN_WAITERS = 10;
 /** The mean is taken over this many handovers, or over `POLL_MS` if that is shorter. */
 const SAMPLE_HANDOVERS = 12;
 /** Each change of the filter opens a new watch, so a filter that was removed stays off for this long. */
@@ -51,7 +53,7 @@ export class WatchFilter {
   update(record: LockRecord, index: number): void {
     const before = this.#latest?.handovers;
     this.#measure(record);
-    const label = this.#isWorthwhile(index) ? expectedLabel(record, index) : undefined;
+    const label = this.#isWorthwhile(record, index) ? expectedLabel(record, index) : undefined;
     if (label === undefined) {
       this.remove();
       return;
@@ -73,11 +75,11 @@ export class WatchFilter {
     this.#cancelPoll = undefined;
   }
 
-  #isWorthwhile(index: number): boolean {
+  #isWorthwhile({ queue }: LockRecord, index: number): boolean {
     if (this.#clock.now() < this.#removedAt + COOLDOWN_MS) return false;
     const isFar = index >= LABELED_WAITERS;
     if (this.#view.isFiltered) return !isFar || this.#handoverMs <= SLOW_HANDOVER_MS;
-    return isFar && this.#handoverMs <= FAST_HANDOVER_MS;
+    return isFar && queue.length >= MIN_WAITERS && this.#handoverMs <= FAST_HANDOVER_MS;
   }
 
   #measure({ version, lease }: LockRecord): void {

@@ -16,7 +16,7 @@ import {
 } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
-const PROCESSES = 8;
+const PROCESSES = 12;
 const FRONT = 'front.leasehold.dev/';
 /** Enough for a few requests, and much less than the interval of the poll. */
 const PROMPT_MS = 250;
@@ -225,7 +225,7 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     const annotations = { [QUEUE_PREFIX + id]: text.replace(' label=1', '') };
     world.store.editByHand('x', { annotations });
     await world.rotate(2);
-    expect(world.filtered).toEqual([0, 1, 2, 3, 4, 5]);
+    expect(world.filtered).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
   it('does not filter for a process that joins at the front', async () => {
@@ -252,13 +252,18 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
   it('names no former holder in a timeout', async () => {
     const world = await busyLock();
     const failure = rejection((await world.serve()).acquire('x', { timeout: 100 }));
-    expect(String(await world.time.settled(failure))).toContain('busy, with about 7 waiters');
+    expect(String(await world.time.settled(failure))).toContain('busy, with about 11 waiters');
   });
 });
 
 it('a lock with a short queue has no front labels', async () => {
   const world = await new BusyLock().start(5);
   expect([world.labels, world.filtered]).toEqual([[], []]);
+});
+
+it('waiters in a queue of fewer than ten do not filter', async () => {
+  const world = await new BusyLock().start(10);
+  expect(world.filtered).toEqual([]);
 });
 
 it.for<[string, Fault]>([

@@ -68,7 +68,7 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
 export const busy = stagedScenario('busy', {
   ...BASE_CONFIG,
   locks: ['x'],
-  processes: 10,
+  processes: 14,
   supervised: 0.3,
   isBusy: true,
   rounds: [
