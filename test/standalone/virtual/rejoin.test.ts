@@ -139,7 +139,7 @@ describe('a release while another caller of the process waits', () => {
       void world.process(`p${String(count)}`).acquire('x');
     }
     await time.advance(500);
-    world.injectOnce(on('b', 'replace', 'x'), { ...SLOW, there: 1, back: 500 });
+    world.injectOnce(on('b', undefined, 'x'), { ...SLOW, there: 1, back: 500 });
     void held.release();
     await time.advance(100);
     expect(waiters()).toHaveLength(MAX_WAITERS - 1);
