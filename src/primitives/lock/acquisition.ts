@@ -230,7 +230,8 @@ class Acquisition {
   /** Waits for the watch to deliver the current Lease. If the cached Lease is still stale after that, sends a GET. */
   async #untilFresh(): Promise<undefined> {
     const { view } = this.#target;
-    if (!view.isFiltered) await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
+    if (!this.#freshness.isStale) await this.#sleep(POLL_MS);
+    else if (!view.isFiltered) await this.#sleep(REREAD_MS);
     const watchError = this.#retryPolicy.checkWatch(view);
     if (watchError) throw watchError;
     if (!this.#freshness.isStale) return;

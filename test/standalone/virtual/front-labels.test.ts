@@ -4,6 +4,7 @@ import { askingForLabel } from '../../../src/protocol/front-labels.ts';
 import { parseRecord, QUEUE_PREFIX, RELEASE_PREFIX } from '../../../src/protocol/record.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
+import type { WatchConnection } from '../sim/world/watch-connection.ts';
 import {
   FORBIDDEN,
   MINUTE,
@@ -194,6 +195,21 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     for (const watch of process.requests.watches) watch.silence();
     await world.rotate(4);
     expect((await world.time.settled(granted, POLL_MS)).valid).toBe(true);
+  });
+
+  it('keeps serving a waiter whose filtered watch delivers a malformed event', async () => {
+    const world = await busyLock();
+    const resourceVersion = String(world.record.version + 1n);
+    const object = { kind: 'Lease', metadata: { name: 'x', resourceVersion, annotations: 7 } };
+    const { process } = must(world.callers[6]);
+    const selectors = must(world.selectors.get(process));
+    const before = selectors().length;
+    for (const watch of process.requests.watches) {
+      (watch as WatchConnection).send(JSON.stringify({ type: 'MODIFIED', object }));
+    }
+    await world.time.advance(100);
+    expect(selectors().slice(before)).toContain(undefined);
+    await world.rotate(PROCESSES);
   });
 
   it('keeps the holder if somebody removes the labels, and still delivers a release request', async () => {
