@@ -1,4 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { hasAdmissionPolicies } from '../../../harness/cluster/shared.ts';
+import { onlyIf } from '../../support/conditions.ts';
 import { client, leasePath } from '../../../harness/cluster/helpers.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
@@ -87,43 +89,46 @@ test("another controller's finalizer does not keep a released lock from being ta
   expect((await fixture().mustLease('x')).metadata.deletionTimestamp).toBeUndefined();
 });
 
-test('a policy that requires a label accepts every kind of Lease once that label is configured', async () => {
-  const { cluster, namespace } = fixture();
-  const metadata = { name: `owner-${namespace}` };
-  const create = async (collection: string, spec: object): Promise<void> => {
-    await cluster.expect('POST', `${ADMISSION}/${collection}`, { metadata, spec });
-    onTestFinished(() => cluster.expect('DELETE', `${ADMISSION}/${collection}/${metadata.name}`));
-  };
-  await create('validatingadmissionpolicies', {
-    matchConstraints: {
-      namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
-      resourceRules: [
+onlyIf(hasAdmissionPolicies).test(
+  'a policy that requires a label accepts every kind of Lease once that label is configured',
+  async () => {
+    const { cluster, namespace } = fixture();
+    const metadata = { name: `owner-${namespace}` };
+    const create = async (collection: string, spec: object): Promise<void> => {
+      await cluster.expect('POST', `${ADMISSION}/${collection}`, { metadata, spec });
+      onTestFinished(() => cluster.expect('DELETE', `${ADMISSION}/${collection}/${metadata.name}`));
+    };
+    await create('validatingadmissionpolicies', {
+      matchConstraints: {
+        namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
+        resourceRules: [
+          {
+            apiGroups: ['coordination.k8s.io'],
+            apiVersions: ['*'],
+            operations: ['CREATE', 'UPDATE'],
+            resources: ['leases'],
+          },
+        ],
+      },
+      validations: [
         {
-          apiGroups: ['coordination.k8s.io'],
-          apiVersions: ['*'],
-          operations: ['CREATE', 'UPDATE'],
-          resources: ['leases'],
+          expression: "has(object.metadata.labels) && 'owner' in object.metadata.labels",
+          message: 'every object needs an owner',
         },
       ],
-    },
-    validations: [
-      {
-        expression: "has(object.metadata.labels) && 'owner' in object.metadata.labels",
-        message: 'every object needs an owner',
-      },
-    ],
-  });
-  await create('validatingadmissionpolicybindings', {
-    policyName: metadata.name,
-    validationActions: ['Deny'],
-  });
-  await untilCreate(422);
+    });
+    await create('validatingadmissionpolicybindings', {
+      policyName: metadata.name,
+      validationActions: ['Deny'],
+    });
+    await untilCreate(422);
 
-  const unlabelled = await connected();
-  await expect(unlabelled.leasehold.lock('x').acquire()).rejects.toThrow('needs an owner');
-  const { leasehold } = await connected({ labels: { owner: 'billing' } });
-  await leasehold.lock('x').run(() => undefined);
-  await leasehold.election('e', LONG_TERM).run(() => undefined);
-  await leasehold.counter('c').add(1);
-  expect((await fixture().mustLease('c')).metadata.labels).toMatchObject({ owner: 'billing' });
-});
+    const unlabelled = await connected();
+    await expect(unlabelled.leasehold.lock('x').acquire()).rejects.toThrow('needs an owner');
+    const { leasehold } = await connected({ labels: { owner: 'billing' } });
+    await leasehold.lock('x').run(() => undefined);
+    await leasehold.election('e', LONG_TERM).run(() => undefined);
+    await leasehold.counter('c').add(1);
+    expect((await fixture().mustLease('c')).metadata.labels).toMatchObject({ owner: 'billing' });
+  },
+);

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
-import { askingForLabel } from '../../../src/protocol/front-labels.ts';
+import { askingForLabel, expectedLabel } from '../../../src/protocol/front-labels.ts';
 import { parseRecord, QUEUE_PREFIX, RELEASE_PREFIX } from '../../../src/protocol/record.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
@@ -270,6 +270,13 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     const failure = rejection((await world.serve()).acquire('x', { timeout: 100 }));
     expect(String(await world.time.settled(failure))).toContain('busy, with about 11 waiters');
   });
+});
+
+it('a waiter expects no label if no entry ahead has one', async () => {
+  const world = await new BusyLock().start();
+  expect(expectedLabel(world.record, 5)).toContain(FRONT);
+  world.removeLabels();
+  expect(expectedLabel(world.record, 5)).toBeUndefined();
 });
 
 it('a lock with a short queue has no front labels', async () => {

@@ -54,6 +54,15 @@ describe('a release while another caller of the process waits', () => {
     await world.closeAll(...world.processes);
   });
 
+  it('queues behind the processes that already wait', async () => {
+    const { world, time, held, requests, waiters } = await lastTurn();
+    void world.d.acquire('x');
+    await time.advance(100);
+    await time.settled(held.release());
+    expect(requests()).toEqual(['b replace']);
+    expect(waiters()).toEqual(['d', 'b']);
+  });
+
   it('queues behind the processes that join while the write is in flight', async () => {
     const { world, time, held, waiters } = await lastTurn();
     world.injectOnce(on('b', undefined, 'x'), SLOW);
