@@ -1,10 +1,10 @@
-import { describe, expect, it, vi } from 'vitest';
+import { assert, describe, expect, it, vi } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import { askingForLabel, expectedLabel } from '../../../src/protocol/front-labels.ts';
 import { parseRecord, QUEUE_PREFIX, RELEASE_PREFIX } from '../../../src/protocol/record.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import type { WatchConnection } from '../sim/world/watch-connection.ts';
+import { WatchConnection } from '../sim/world/watch-connection.ts';
 import {
   FORBIDDEN,
   MINUTE,
@@ -205,7 +205,8 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     const selectors = must(world.selectors.get(process));
     const before = selectors().length;
     for (const watch of process.requests.watches) {
-      (watch as WatchConnection).send(JSON.stringify({ type: 'MODIFIED', object }));
+      assert(watch instanceof WatchConnection);
+      watch.send(JSON.stringify({ type: 'MODIFIED', object }));
     }
     await world.time.advance(100);
     expect(selectors().slice(before)).toContain(undefined);
