@@ -2,7 +2,7 @@ import { assert, describe, expect, it, vi } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import { askingForLabel, expectedLabel } from '../../../src/protocol/front-labels.ts';
 import { parseRecord, QUEUE_PREFIX, RELEASE_PREFIX } from '../../../src/protocol/record.ts';
-import type { Fault } from '../sim/world/network.ts';
+import { READS, type Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { WatchConnection } from '../sim/world/watch-connection.ts';
 import {
@@ -264,6 +264,17 @@ describe.for([true, false])('a busy lock, with sendInitialEvents %s', (watchList
     const world = await busyLock();
     await world.rotate(2 * PROCESSES, 700);
     expect(world.filtered).toEqual([]);
+  });
+
+  it('keeps its holders and serves all waiters in order if each write takes 4 s', async () => {
+    const world = await busyLock();
+    world.injectEach(({ verb }) => !READS.has(verb), { kind: 'slow', there: 4_000, back: 1 });
+    for (const { granted } of world.callers) {
+      const held = await world.time.settled(granted, PROMPT_MS);
+      await world.time.advance(1_000);
+      expect(held.valid).toBe(true);
+      await world.time.settled(held.release());
+    }
   });
 
   it('names no former holder in a timeout', async () => {
