@@ -51,6 +51,11 @@ finish() {
   done
 }
 
+# failed_tests NAME: prints each test that Vitest reports as failed in the log of a step, and the start of its error.
+failed_tests() {
+  sed 's/\x1b\[[0-9;]*m//g' "$logs/$1.log" | { grep --text --no-group-separator -A 1 '^ FAIL ' || true; } | cut -c 1-300
+}
+
 # Repeats the failures last, because log viewers often keep only the end. Fails if a step has failed.
 summarize() {
   local name
@@ -61,6 +66,7 @@ summarize() {
   echo '==> minutes; background steps overlap with others'
   cat "$logs/times"
   if [ "${#failed[@]}" -gt 0 ]; then
+    for name in "${failed[@]}"; do failed_tests "$name"; done
     echo "FAILED: ${failed[*]}. The logs are in $logs"
     return 1
   fi
