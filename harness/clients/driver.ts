@@ -74,6 +74,23 @@ export class Driver implements AsyncDisposable {
     throw new Error(`${command} failed with ${response.outcome}: ${response.message ?? ''}`);
   }
 
+  /**
+   * Sends a command that takes a callback, and resolves once the callback runs. Rejects if the command ends before that.
+   *
+   * @returns the response to `started`, and the pending response to the command
+   */
+  async enter(
+    command: 'with' | 'lead' | 'job',
+    args: Arguments & { readonly h: string },
+  ): Promise<{ started: Response; result: Promise<Response> }> {
+    const result = this.call(command, args);
+    const ended = result.then((response) => {
+      throw new Error(`${command} ended before its callback: ${JSON.stringify(response)}`);
+    });
+    const started = await Promise.race([this.ok('started', { h: args.h }), ended]);
+    return { started, result };
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.program.end('SIGKILL');
   }

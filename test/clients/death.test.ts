@@ -57,10 +57,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
       const lock = await acquire(driver);
       const [election, job] = [unique('election'), unique('job')];
       const schedule = { every: 24 * 24 * HOUR, atMost: HOUR };
-      void driver.call('lead', { h: election, name: election });
-      void driver.call('job', { h: job, name: job, ...schedule });
-      const term = await driver.ok('started', { h: election });
-      await driver.ok('started', { h: job });
+      const { started: term } = await driver.enter('lead', { h: election, name: election });
+      await driver.enter('job', { h: job, name: job, ...schedule });
       const awaited = node.lock(unique('awaited'));
       await awaited.acquire();
       void driver.call('acquire', { h: 'waiter', name: awaited.name, wait: HOUR });

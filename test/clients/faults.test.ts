@@ -63,8 +63,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
 
     proxy.loseFirstResponses('POST');
     const job = { h: 'job', name: unique('job'), every: 3_600_000, atMost: wait };
-    const result = driver.ok('job', job);
-    await Promise.race([driver.ok('started', { h: job.h }), result]);
+    const { result } = await driver.enter('job', job);
     void driver.call('finish', { h: job.h });
     expect(await result).toMatchObject({ ran: 'true' });
   });
@@ -170,7 +169,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
   });
 });
 
-it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
+// Not concurrent: starting the drivers of other tests can stall the API server for longer than the short TTL allows.
+it.for(['SIGSTOP', 'SIGKILL'] as const)(
   'given a sidecar that receives %s, every client reports its lock and leadership as lost before another process takes over',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
@@ -179,8 +179,7 @@ it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
       const { driver } = stack.use(await startReal(api, cluster, own.url));
       const [lock, election] = [unique('lock'), unique('election')];
       await driver.ok('acquire', { h: lock, name: lock, wait });
-      void driver.call('lead', { h: election, name: election });
-      await driver.ok('started', { h: election });
+      await driver.enter('lead', { h: election, name: election });
       const lost = new Set<string>();
       for (const name of [lock, election]) {
         void driver.ok('lost', { h: name }).then(() => lost.add(name), String);

@@ -14,7 +14,6 @@ import {
   unique,
   type Arguments,
   type Driver,
-  type Response,
 } from '../../harness/clients/driver.ts';
 
 /**
@@ -65,18 +64,9 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     return { h, fence: fenceOf(await driver.ok('acquire', { h, wait, hold, ...lock })) };
   }
 
-  /**
-   * Sends a driver command that takes a callback (`with`, `lead` or `job`), and resolves once the callback is running.
-   */
-  async function enter(command: string, args: Arguments) {
+  async function enter(command: 'with' | 'lead' | 'job', args: Arguments) {
     const h = unique('h');
-    const result = driver.call(command, { h, ...args });
-    const early = result.then((response): Response => ({
-      ...response,
-      outcome: 'ended before its body',
-    }));
-    const started = await Promise.race([driver.call('started', { h }), early]);
-    expect(started).toMatchObject({ outcome: 'ok' });
+    const { started, result } = await driver.enter(command, { h, ...args });
     const finish = async (how: Arguments = {}) => {
       await driver.ok('finish', { h, ...how });
       return result;

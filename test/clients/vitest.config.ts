@@ -11,8 +11,9 @@ export default defineConfig({
     globalSetup: ['test/clients/setup.ts'],
     setupFiles: ['test/support/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
+    // Most files have tests that depend on real time, which the programs that another file starts would starve.
+    fileParallelism: false,
     // The tests spend most of their time waiting for locks to expire, so many tests can run concurrently.
-    maxWorkers: 2,
     maxConcurrency: 12,
     // These timeouts only serve to stop hanging tests.
     testTimeout: 300_000,
