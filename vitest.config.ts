@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
 import { COMMITS, RELEASES } from './test/release/compatibility/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
@@ -31,6 +32,13 @@ const SLOW = [
 const LINUX_ONLY = ['test/integration/embedded/operator.test.ts'];
 
 const CHAOS = 'test/cluster/chaos/*.test.ts';
+
+/** The patterns of `--exclude`. Vitest ignores that flag in a project that has exclusions of its own. */
+const EXCLUDED_BY_FLAG =
+  parseArgs({
+    options: { exclude: { type: 'string', multiple: true } },
+    strict: false,
+  }).values.exclude?.map(String) ?? [];
 
 /**
  * These timeouts exist only to end tests that hang. They are long, because a busy machine can be ten times slower than
@@ -150,6 +158,8 @@ export default defineConfig({
       { name: 'chaos', include: [CHAOS], ...serial },
       // The project of `npm run e2e`.
       { name: 'e2e', include: ['test/e2e/**/*.test.ts'], fileParallelism: false, ...timeouts },
-    ].map((test) => ({ test })),
+    ].map((test) => ({
+      test: { ...test, exclude: [...('exclude' in test ? test.exclude : []), ...EXCLUDED_BY_FLAG] },
+    })),
   },
 });

@@ -1,7 +1,7 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
 import { useDirectory } from '../../support/directory.ts';
 
@@ -36,4 +36,17 @@ needs(installed('bash')).test('the last lines of a failed CI run name the failed
     expect.stringContaining('expected 1 to be 2'),
     `FAILED: silent tests. The logs are in ${logs}`,
   ]);
+});
+
+test('--exclude also applies to a project that has exclusions of its own', () => {
+  const args = ['list', '--filesOnly', '--project=cluster', 'guard/reinstall', 'guard/released'];
+  const files = execFileSync(
+    'node_modules/.bin/vitest',
+    [...args, '--exclude', '**/reinstall.test.ts'],
+    {
+      cwd: ROOT,
+      encoding: 'utf8',
+    },
+  );
+  expect(files.trim()).toBe('[cluster] test/cluster/guard/released.test.ts');
 });
