@@ -1,4 +1,5 @@
-import './reflect.ts';
+// @peculiar/x509 needs the Reflect metadata API when it loads.
+import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import {
