@@ -169,7 +169,7 @@ describe('an installed Helm release', () => {
     for (const name of ['server-0', 'server-1']) {
       const kubeconfig = await site.podKubeconfig('billing', 'leasehold-server-orders', name);
       const words = ['server', 'orders', '-n', 'billing', '--port=0', '--http-port=0'];
-      const server = start(kubeconfig, ...words);
+      const server = start(kubeconfig, ...words, '--ttl', TTL);
       const [, port = ''] = await eventually('its ports', () =>
         /metrics at port (\d+)/.exec(server.errors),
       );

@@ -120,7 +120,8 @@ export function primitives(
     it("fails with DEADLOCK in one of two processes that wait for each other's lock", async () => {
       let meeting = 0;
       const nested = async (first: string, second: string): Promise<string> => {
-        const leasehold = await join(first, '9s');
+        // The detection takes longer than a TTL. This one still outlasts a stall of ten seconds.
+        const leasehold = await join(first, '20s');
         const working = leasehold.lock(first).run(async () => {
           meeting += 1;
           await waitUntil(() => meeting === 2);

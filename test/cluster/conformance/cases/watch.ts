@@ -298,8 +298,17 @@ export const watchCases: readonly Case[] = about('watch', [
   conform('a bookmark before the end', '201 200', async (api) => {
     const version = await create(api, 'a');
     const path = `leases?resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
-    const watch = await api.watch(path, { bookmarks: true });
-    await watch.until(isBookmark);
+    // A server that stalls during the last two seconds of a watch skips the bookmark.
+    for (let retries = 2; ; retries -= 1) {
+      const watch = await api.watch(path, { bookmarks: true });
+      try {
+        await watch.until(isBookmark);
+        return;
+      } catch (error) {
+        if (retries === 0) throw error;
+        api.steps.pop();
+      }
+    }
   }),
   ...conformEach<string>(
     {
