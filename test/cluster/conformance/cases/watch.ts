@@ -297,10 +297,12 @@ export const watchCases: readonly Case[] = about('watch', [
   // bookmark.
   conform('a bookmark before the end', '201 200', async (api) => {
     const version = await create(api, 'a');
-    const path = `leases?resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
+    const path = `leases?fieldSelector=metadata.name%3Da&resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
     // A server that stalls during the last two seconds of a watch skips the bookmark.
     for (let retries = 2; ; retries -= 1) {
       const watch = await api.watch(path, { bookmarks: true });
+      // A server sends a bookmark only if the resourceVersion has advanced.
+      await api.post('leases', lease(`other-${String(retries)}`), { unrecorded: true });
       try {
         await watch.until(isBookmark);
         return;
