@@ -11,7 +11,7 @@ export default defineConfig({
     globalSetup: ['test/clients/setup.ts'],
     setupFiles: ['test/support/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    // Most files have tests that depend on real time, which the programs that another file starts would starve.
+    // Most files have tests that depend on real time. The programs of a concurrent file would starve those tests.
     fileParallelism: false,
     // The tests spend most of their time waiting for locks to expire, so many tests can run concurrently.
     maxConcurrency: 12,

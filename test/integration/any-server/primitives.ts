@@ -120,7 +120,7 @@ export function primitives(
     it("fails with DEADLOCK in one of two processes that wait for each other's lock", async () => {
       let meeting = 0;
       const nested = async (first: string, second: string): Promise<string> => {
-        // The detection takes longer than a TTL. This one still outlasts a stall of ten seconds.
+        // Deadlock detection takes longer than a TTL, so use a short TTL that still survives a stall of 10 s.
         const leasehold = await join(first, '20s');
         const working = leasehold.lock(first).run(async () => {
           meeting += 1;
