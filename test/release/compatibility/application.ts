@@ -103,6 +103,17 @@ const shards = new Set<number>();
 const tries: number[] = [];
 let term: Leadership | undefined;
 
+/** Retries while the lock's server is unreachable, because a failover can outlast the 5 s that `tryAcquire()` waits. */
+async function tryAcquire(name: string): Promise<Held | undefined> {
+  for (;;) {
+    try {
+      return await locks.lock(name).tryAcquire();
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'SERVER_UNREACHABLE') throw error;
+    }
+  }
+}
+
 /** The commands that a test can call. An acquired lock stays held until the test calls `release` with its name. */
 const work = {
   /** Resolves when this process has connected. */
@@ -129,7 +140,7 @@ const work = {
     return locks.lock(name).requestRelease({ reason });
   },
   tryLock: async (name: string): Promise<boolean> => {
-    const hold = await locks.lock(name).tryAcquire();
+    const hold = await tryAcquire(name);
     if (hold) held.set(name, hold);
     return hold !== undefined;
   },
