@@ -44,6 +44,8 @@ export class ApiRequestError extends Error {
  * on a busy machine.
  */
 const defaultTimeoutMilliseconds = 60_000;
+/** kube-apiserver closes an idle connection after 90 s, which fails a request that reuses it at that moment. */
+const idleTimeoutMilliseconds = 30_000;
 
 /**
  * A plain HTTP client for the API server, independent of leasehold's own client. It does not retry or interpret status
@@ -60,7 +62,13 @@ export class ApiClient {
     this.#token = typeof credentials === 'string' ? credentials : undefined;
     const { certificate, key } =
       typeof credentials === 'string' ? { certificate: undefined, key: undefined } : credentials;
-    this.#agent = new Agent({ ca: authority, cert: certificate, key, keepAlive: true });
+    this.#agent = new Agent({
+      ca: authority,
+      cert: certificate,
+      key,
+      keepAlive: true,
+      timeout: idleTimeoutMilliseconds,
+    });
   }
 
   // The caller declares the type of the body. It is not validated here: the test's assertions do that.
