@@ -4,8 +4,11 @@ import { isTemporary } from '../../kube/status-error.ts';
 import { LABELED_WAITERS } from '../../protocol/front-labels.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** In a shorter queue, almost all waiters are at the front, so labels would save little. */
-const MIN_WAITERS_AHEAD = 4;
+/**
+ * Labels enlarge every event, and pay off only in a queue that is long enough for `WatchFilter`. This limit is slightly
+ * lower than that length, because a single entry that does not ask keeps all waiters behind it from filtering.
+ */
+const MIN_WAITERS_AHEAD = 8;
 /** After this time, the policy that rejected the labels may have been upgraded. */
 const RETRY_AFTER_MS = 600_000;
 

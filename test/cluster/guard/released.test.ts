@@ -53,17 +53,20 @@ test.for(COMMITS)(
       return (await client(cluster, guarded.namespace, { kubeconfig })).leasehold;
     });
     expect(handovers).toEqual([
-      { holder: 'b', queue: 'cdefgh', labels: '' },
+      { holder: 'b', queue: 'cdefghijk', labels: '' },
       // The guard accepts the rejoin of `b`.
-      { holder: 'c', queue: 'defghb', labels: '' },
-      { holder: 'd', queue: 'efghb', labels: '' },
-      // The guard rejects the labels in the rejoin of `d`, which then joins by a separate write.
-      { holder: 'e', queue: 'fghb', labels: '' },
-      { holder: 'f', queue: 'ghbd', labels: '' },
-      { holder: 'g', queue: 'hbd', labels: '' },
-      { holder: 'h', queue: 'bd', labels: '' },
-      { holder: 'b', queue: 'd', labels: '' },
-      { holder: 'd', queue: '', labels: '' },
+      { holder: 'c', queue: 'defghijkb', labels: '' },
+      { holder: 'd', queue: 'efghijkb', labels: '' },
+      { holder: 'e', queue: 'fghijkb', labels: '' },
+      { holder: 'f', queue: 'ghijkb', labels: '' },
+      { holder: 'g', queue: 'hijkb', labels: '' },
+      { holder: 'h', queue: 'ijkb', labels: '' },
+      // The guard rejects the labels in the rejoin of `h`, which then joins by a separate write.
+      { holder: 'i', queue: 'jkb', labels: '' },
+      { holder: 'j', queue: 'kbh', labels: '' },
+      { holder: 'k', queue: 'bh', labels: '' },
+      { holder: 'b', queue: 'h', labels: '' },
+      { holder: 'h', queue: '', labels: '' },
     ]);
   },
 );

@@ -141,26 +141,29 @@ export class BusyLock implements AsyncDisposable {
 }
 
 /**
- * Serves eight clients, of which `f`, `g` and `h` are far enough back to ask for labels. `b` rejoins in a write that
- * changes no label, and `d` in a write that does.
+ * Serves eleven clients, of which `j` and `k` are far enough back to ask for labels. `b` rejoins as far back, in a write
+ * that changes no label. `h` rejoins in a write that does.
  */
 export async function serveLongQueue(site: Site, connect: Connect): Promise<Handover[]> {
   await using lock = await BusyLock.watch(site);
-  await lock.enqueue('abcdefgh', 'bd', connect);
+  await lock.enqueue('abcdefghijk', 'bh', connect);
   return await lock.serve();
 }
 
 /** The result of {@link serveLongQueue} if the API server accepts every write. */
 export const LABELLED_HANDOVERS: readonly Handover[] = [
-  { holder: 'b', queue: 'cdefgh', labels: '' },
-  { holder: 'c', queue: 'defghb', labels: '' },
-  { holder: 'd', queue: 'efghb', labels: 'f' },
-  { holder: 'e', queue: 'fghbd', labels: 'fg' },
-  { holder: 'f', queue: 'ghbd', labels: 'fgh' },
-  { holder: 'g', queue: 'hbd', labels: 'bgh' },
-  { holder: 'h', queue: 'bd', labels: 'bdh' },
-  { holder: 'b', queue: 'd', labels: 'bd' },
-  { holder: 'd', queue: '', labels: 'd' },
+  { holder: 'b', queue: 'cdefghijk', labels: '' },
+  { holder: 'c', queue: 'defghijkb', labels: '' },
+  { holder: 'd', queue: 'efghijkb', labels: '' },
+  { holder: 'e', queue: 'fghijkb', labels: '' },
+  { holder: 'f', queue: 'ghijkb', labels: '' },
+  { holder: 'g', queue: 'hijkb', labels: '' },
+  { holder: 'h', queue: 'ijkb', labels: 'j' },
+  { holder: 'i', queue: 'jkbh', labels: 'jk' },
+  { holder: 'j', queue: 'kbh', labels: 'bjk' },
+  { holder: 'k', queue: 'bh', labels: 'bk' },
+  { holder: 'b', queue: 'h', labels: 'b' },
+  { holder: 'h', queue: '', labels: '' },
 ];
 
 function acquire(leasehold: Leasehold): Promise<Held> {

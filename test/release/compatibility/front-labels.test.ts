@@ -24,36 +24,41 @@ it('released clients keep their turn in a queue with front labels, and the relea
   onTestFinished(() => cluster.close());
 
   await using lock = await BusyLock.watch({ cluster, namespace: 'default' });
-  // The clients `x`, `y` and `z` have the released version. The clients from `e` to `h` ask for labels.
-  await lock.enqueue('abxcdeyfgzh', 'be', (identity) => {
+  // The clients `x`, `y` and `z` have the released version. The clients from `i` to `l` ask for labels.
+  await lock.enqueue('abxcdefghiyjkzl', 'bci', (identity) => {
     const version = 'xyz'.includes(identity) ? 'released' : 'current';
     const { connect } = load(join(PACKAGES[version], 'dist/index.js')) as typeof Library;
     return connect({ kubeconfig, identity, ttl: LONG_TTL });
   });
 
-  expect(await lock.serve(6)).toEqual([
-    { holder: 'b', queue: 'xcdeyfgzh', labels: '' },
-    { holder: 'x', queue: 'cdeyfgzhb', labels: '' },
-    { holder: 'c', queue: 'deyfgzhb', labels: '' },
-    { holder: 'd', queue: 'eyfgzhb', labels: 'e' },
-    { holder: 'e', queue: 'yfgzhb', labels: 'ef' },
+  expect(await lock.serve(10)).toEqual([
+    { holder: 'b', queue: 'xcdefghiyjkzl', labels: '' },
+    { holder: 'x', queue: 'cdefghiyjkzlb', labels: '' },
+    { holder: 'c', queue: 'defghiyjkzlb', labels: '' },
+    { holder: 'd', queue: 'efghiyjkzlbc', labels: '' },
+    { holder: 'e', queue: 'fghiyjkzlbc', labels: '' },
+    { holder: 'f', queue: 'ghiyjkzlbc', labels: '' },
+    { holder: 'g', queue: 'hiyjkzlbc', labels: 'i' },
+    { holder: 'h', queue: 'iyjkzlbc', labels: 'i' },
+    { holder: 'i', queue: 'yjkzlbc', labels: 'ij' },
     // One write changes the labels, rejoins, and grants the lock to a released client.
-    { holder: 'y', queue: 'fgzhbe', labels: 'fg' },
+    { holder: 'y', queue: 'jkzlbci', labels: 'jk' },
   ]);
 
   const { code, output, errors } = await mixed.run('released', 'describe', BUSY_LOCK);
   expect(code, errors).toBe(0);
   expect(output).toMatch(/^Holder +y-[0-9a-f]{8}/m);
   const waiters = [...output.matchAll(/^ +\d +([a-z])-[0-9a-f]{8} /gm)].map(([, name]) => name);
-  expect(waiters.join(''), output).toBe('fgzhbe');
+  expect(waiters.join(''), output).toBe('jkzlbci');
 
   expect(await lock.serve()).toEqual([
-    { holder: 'f', queue: 'gzhbe', labels: 'fg' },
-    { holder: 'g', queue: 'zhbe', labels: 'gh' },
-    { holder: 'z', queue: 'hbe', labels: 'bh' },
-    // A released holder keeps the labels unchanged, so `e` gets its label one handover later.
-    { holder: 'h', queue: 'be', labels: 'bh' },
-    { holder: 'b', queue: 'e', labels: 'be' },
-    { holder: 'e', queue: '', labels: 'e' },
+    { holder: 'j', queue: 'kzlbci', labels: 'jk' },
+    { holder: 'k', queue: 'zlbci', labels: 'kl' },
+    { holder: 'z', queue: 'lbci', labels: 'bl' },
+    // A released holder keeps the labels unchanged, so `c` gets its label one handover later.
+    { holder: 'l', queue: 'bci', labels: 'bl' },
+    { holder: 'b', queue: 'ci', labels: 'bc' },
+    { holder: 'c', queue: 'i', labels: 'c' },
+    { holder: 'i', queue: '', labels: '' },
   ]);
 });

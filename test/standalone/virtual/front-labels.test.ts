@@ -291,13 +291,14 @@ it('a waiter expects no label if no entry ahead has one', async () => {
   expect(expectedLabel(world.record, 5)).toBeUndefined();
 });
 
-it('a lock with a short queue has no front labels', async () => {
-  const world = await new BusyLock().start(5);
+it('a lock with eight waiters has no front labels', async () => {
+  const world = await new BusyLock().start(9);
   expect([world.labels, world.filtered]).toEqual([[], []]);
 });
 
 it('waiters in a queue of fewer than ten do not filter', async () => {
   const world = await new BusyLock().start(10);
+  expect(world.labels).toHaveLength(3);
   expect(world.filtered).toEqual([]);
 });
 
