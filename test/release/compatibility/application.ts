@@ -39,6 +39,8 @@ export interface ApplicationSettings {
  */
 const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' } as const;
 const LONG_TERM = { leaseDuration: '600s', renewDeadline: '400s', retryPeriod: '1s' } as const;
+/** Shorter than the timeout of a test, so that an unreachable lock server fails the test with its own error. */
+const FAILOVER_TIMEOUT_MS = 120_000;
 
 const settings = JSON.parse(process.env.APPLICATION ?? '{}') as ApplicationSettings;
 const { connect } = (await import(settings.library)) as typeof Library;
@@ -105,11 +107,13 @@ let term: Leadership | undefined;
 
 /** Retries while the lock's server is unreachable, because a failover can outlast the 5 s that `tryAcquire()` waits. */
 async function tryAcquire(name: string): Promise<Held | undefined> {
+  const deadline = performance.now() + FAILOVER_TIMEOUT_MS;
   for (;;) {
     try {
       return await locks.lock(name).tryAcquire();
     } catch (error) {
-      if ((error as { code?: string }).code !== 'SERVER_UNREACHABLE') throw error;
+      const isUnreachable = (error as { code?: string }).code === 'SERVER_UNREACHABLE';
+      if (!isUnreachable || performance.now() >= deadline) throw error;
     }
   }
 }
