@@ -1,11 +1,11 @@
 /**
  * Checks the references in the docs: linked files and headings, paths, npm scripts and modules must exist. Every docs/
- * page and heading that the code mentions must exist too, and so must those that released versions mention. The index
- * must link to every page of docs/, except the forwarding pages, to which nothing may refer.
+ * page and heading that the code mentions must exist too, and so must those to which released alerts link. The index
+ * must link to every page of docs/, except the forwarding page, to which nothing may refer.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { FORWARDING_PAGES, RELEASED_PAGES } from './released-pages.ts';
+import { FORWARDING_PAGE, RELEASED_PAGES } from './released-pages.ts';
 
 const PAGES = [
   'README.md',
@@ -24,7 +24,7 @@ const CODE = globSync([
   'clients/**/*.{go,java,sh}',
   'clients/python/leasehold/**/*.py',
 ]);
-const forwarding = new Set(Object.keys(FORWARDING_PAGES).map((name) => join('docs', name)));
+const forwarding = join('docs', FORWARDING_PAGE);
 const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
   files: string[];
@@ -39,7 +39,7 @@ const packed = new Set(
 
 const texts = new Map(PAGES.map((page) => [page, readFileSync(page, 'utf8')]));
 const anchors = new Map([...texts].map(([page, text]) => [page, anchorsOf(text)]));
-const indexed = new Set([INDEX, ...forwarding]);
+const indexed = new Set([INDEX, forwarding]);
 const wrong: string[] = [];
 let count = 0;
 
@@ -85,9 +85,9 @@ for (const file of CODE) {
 }
 for (const [name, headings] of Object.entries(RELEASED_PAGES)) {
   const page = join('docs', name);
-  check('a released version', page, existsSync(page));
+  check('a released alert', page, existsSync(page));
   for (const anchor of headings) {
-    check('a released version', `${page}#${anchor}`, hasHeading(page, anchor));
+    check('a released alert', `${page}#${anchor}`, hasHeading(page, anchor));
   }
 }
 
@@ -105,8 +105,7 @@ function hasHeading(page: string, anchor: string): boolean {
 }
 
 function rejectForwarding(where: string, page: string): void {
-  if (forwarding.has(page))
-    wrong.push(`${where} refers to ${page}: name the page that it links to`);
+  if (page === forwarding) wrong.push(`${where} refers to ${page}: name the page that it links to`);
 }
 
 /** The anchors that GitHub gives to the headings of a page. */

@@ -1,7 +1,4 @@
-/**
- * The paths in docs/ that messages, alerts and schemas of released versions name, with their anchors. Those programs keep
- * running, so these paths must keep working.
- */
+/** The pages of docs/ and their anchors to which the `runbook_url` of released alerts link. */
 
 const ALERTS_OF_0_1 = [
   'OperatorAbsent',
@@ -29,31 +26,19 @@ const LATER_ALERTS = [
   'ServerLocksLost',
   'ServerRefuses',
   'ServerBusy',
+  'RenewalsSlow',
+  'PodLockLongWait',
+  'CronJobSkipped',
+  'JobLockExpired',
 ];
 
 const anchorsOf = (alerts: readonly string[]): string[] =>
   alerts.map((alert) => `leasehold${alert.toLowerCase()}`);
 
-/** Pages that only link to the present place of their content. */
-export const FORWARDING_PAGES: Readonly<Record<string, readonly string[]>> = {
-  'cli.md': [],
-  'cli-json.md': [],
-  'deadlocks.md': [],
-  'errors.md': [],
-  'guard.md': [],
-  'install.md': [],
-  'lock-server.md': ['install', 'networks-and-service-meshes'],
-  'operations.md': ['install', ...anchorsOf(ALERTS_OF_0_1)],
-  'operator.md': [],
-  'other-leaders.md': [],
-  'permissions.md': [],
-  'pod-locks.md': [],
-  'reference.md': [],
-  'security.md': [],
-  'sizing.md': [],
-};
+/** This page only links to the present runbooks. */
+export const FORWARDING_PAGE = 'operations.md';
 
 export const RELEASED_PAGES: Readonly<Record<string, readonly string[]>> = {
-  ...FORWARDING_PAGES,
+  [FORWARDING_PAGE]: anchorsOf(ALERTS_OF_0_1),
   'alerts.md': anchorsOf([...ALERTS_OF_0_1, ...LATER_ALERTS]),
 };
