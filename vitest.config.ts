@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
-import { COMMITS, RELEASES } from './test/release/compatibility/releases.ts';
+import { RELEASES, TESTED_COMMITS } from './test/release/compatibility/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
 import { REPORTERS } from './test/support/ledger.ts';
 
@@ -47,8 +47,13 @@ const EXCLUDED_BY_FLAG =
 const timeouts = {
   testTimeout: 300_000,
   hookTimeout: 300_000,
-  expect: { poll: { timeout: 240_000 } },
+  ...pollingFor(60_000),
 };
+
+/** Limits both `expect.poll()` and the polls of the harness. */
+function pollingFor(timeout: number) {
+  return { expect: { poll: { timeout } }, env: { LEASEHOLD_TEST_POLL_MS: String(timeout) } };
+}
 
 /**
  * Loads the sources with Node.js instead of Vite. Node.js is a third faster, but supports neither decorators nor module
@@ -75,9 +80,13 @@ const serial = { ...ioBound, maxWorkers: 1, sequence: { groupOrder: 2 } };
 
 const onEmbeddedServer = {
   globalSetup: ['test/integration/embedded/shared.ts'],
-  env: { LEASEHOLD_TEST_CLUSTER: embeddedConnectionPath, LEASEHOLD_TEST_SERVER: 'embedded' },
   ...native,
   ...timeouts,
+  env: {
+    ...timeouts.env,
+    LEASEHOLD_TEST_CLUSTER: embeddedConnectionPath,
+    LEASEHOLD_TEST_SERVER: 'embedded',
+  },
 };
 
 const onRealServer = { globalSetup: ['harness/cluster/shared.ts'], ...native, ...timeouts };
@@ -143,21 +152,28 @@ export default defineConfig({
         ...onRealServer,
         ...ioBound,
       },
-      ...COMMITS.map((commit) => ({
+      ...TESTED_COMMITS.map((commit) => ({
         name: `compatibility-${commit}`,
         include: ['test/release/compatibility/**/*.test.ts'],
         exclude: RELEASES[commit].without.map(
           (name) => `test/release/compatibility/${name}.test.ts`,
         ),
         globalSetup: ['test/release/compatibility/builds.ts'],
-        env: { LEASEHOLD_RELEASE: commit },
         ...ioBound,
         ...timeouts,
+        env: { ...timeouts.env, LEASEHOLD_RELEASE: commit },
       })),
       { name: 'cluster-timing', include: [TIMING], ...onRealServer, ...serial },
       { name: 'chaos', include: [CHAOS], ...serial },
       // The project of `npm run e2e`.
-      { name: 'e2e', include: ['test/e2e/**/*.test.ts'], fileParallelism: false, ...timeouts },
+      {
+        name: 'e2e',
+        include: ['test/e2e/**/*.test.ts'],
+        fileParallelism: false,
+        ...timeouts,
+        // Kubernetes itself takes minutes to restart a container or to evict a Pod.
+        ...pollingFor(240_000),
+      },
     ].map((test) => ({
       test: { ...test, exclude: [...('exclude' in test ? test.exclude : []), ...EXCLUDED_BY_FLAG] },
     })),

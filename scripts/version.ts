@@ -3,6 +3,7 @@
  * With `--check`, it only fails if they disagree.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { RELEASES } from '../test/release/compatibility/releases.ts';
 import { MENTIONS, withVersion } from './release/versions.ts';
 
 const read = (file: string): string => readFileSync(file, 'utf8');
@@ -32,9 +33,13 @@ for (const { files, prefix } of MENTIONS) {
   }
 }
 
+if (Object.values(RELEASES).some((release) => release.version === version)) {
+  problems.add(`${version} is released: run "npm version minor --no-git-tag-version"`);
+}
+
 // People write these two.
-if (isCheck && !read('CHANGELOG.md').includes(`\n## ${version}\n`)) {
-  problems.add(`CHANGELOG.md needs the heading "## ${version}"`);
+if (isCheck && /^## (.*)$/m.exec(read('CHANGELOG.md'))?.[1] !== version) {
+  problems.add(`the first heading of CHANGELOG.md must be "## ${version}"`);
 }
 const series = version.replace(/\d+$/, 'x');
 if (isCheck && !read('SECURITY.md').includes(series)) {

@@ -3,7 +3,7 @@ import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { directoryOf, findReleased } from '../release/compatibility/builds.ts';
-import { COMMITS, type Release } from '../release/compatibility/releases.ts';
+import { COMMITS, TESTED_COMMITS } from '../release/compatibility/releases.ts';
 import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';
@@ -130,10 +130,10 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
   await expectStillHeld(holding);
 });
 
-test.for([COMMITS[0], COMMITS.at(-1)])(
+test.for(TESTED_COMMITS.filter((commit) => [COMMITS[0], COMMITS.at(-1)].includes(commit)))(
   'an upgrade from the chart of commit %s keeps every lock',
   async (commit) => {
-    const before = join(directoryOf(commit as Release), 'charts/leasehold');
+    const before = join(directoryOf(commit), 'charts/leasehold');
     await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
     await helm(
       world(),

@@ -5,9 +5,9 @@ import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
 import { mergePatch } from '../../../src/testing/api-server/patch.ts';
-import { serveLongQueue } from '../../integration/any-server/busy-lock.ts';
-import { directoryOf, findReleased } from '../../release/compatibility/builds.ts';
-import { COMMITS } from '../../release/compatibility/releases.ts';
+import { LABELLED_HANDOVERS, serveLongQueue } from '../../integration/any-server/busy-lock.ts';
+import { directoryOf, findReleased, isSince } from '../../release/compatibility/builds.ts';
+import { TESTED_COMMITS, type Release } from '../../release/compatibility/releases.ts';
 
 /** Tests the current library under the guards of the released versions. Each guard has its own namespace on one server. */
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
 
 beforeAll(async () => {
   const directories = await guardDirectories(cluster);
-  for (const commit of COMMITS) {
+  for (const commit of TESTED_COMMITS) {
     const patterns = directories.map((name) => `${directoryOf(commit)}/deploy/${name}/*.yaml`);
     await applyGuard(
       cluster,
@@ -44,15 +44,27 @@ function scopedTo(namespace: string, manifest: Manifest): Manifest {
   return { ...renamed, spec: mergePatch(manifest.spec, change) };
 }
 
-test.for(COMMITS)(
+async function handoversUnder(commit: Release) {
+  const guarded = await Guarded.enforce(cluster, await cluster.createNamespace(commit));
+  return serveLongQueue(guarded, async (name) => {
+    const { kubeconfig } = await guarded.pod(name);
+    return (await client(cluster, guarded.namespace, { kubeconfig })).leasehold;
+  });
+}
+
+const acceptsLabels = (commit: Release): boolean => isSince('ae1e30f1a704', commit);
+
+test.for(TESTED_COMMITS.filter(acceptsLabels))(
+  'under the guard of %s, a long queue is served in order and with labels',
+  async (commit) => {
+    expect(await handoversUnder(commit)).toEqual(LABELLED_HANDOVERS);
+  },
+);
+
+test.for(TESTED_COMMITS.filter((commit) => !acceptsLabels(commit)))(
   'under the guard of %s, a long queue is served in order and without labels',
   async (commit) => {
-    const guarded = await Guarded.enforce(cluster, await cluster.createNamespace(commit));
-    const handovers = await serveLongQueue(guarded, async (name) => {
-      const { kubeconfig } = await guarded.pod(name);
-      return (await client(cluster, guarded.namespace, { kubeconfig })).leasehold;
-    });
-    expect(handovers).toEqual([
+    expect(await handoversUnder(commit)).toEqual([
       { holder: 'b', queue: 'cdefghijk', labels: '' },
       // The guard accepts the rejoin of `b`.
       { holder: 'c', queue: 'defghijkb', labels: '' },

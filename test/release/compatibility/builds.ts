@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DIST, buildIfChanged } from '../../support/built.ts';
 import { cacheRoot } from '../../../harness/cluster/binaries.ts';
-import { COMMITS, RELEASES, type Release } from './releases.ts';
+import { COMMITS, RELEASES, TESTED_COMMITS, type Release } from './releases.ts';
 
 const run = promisify(execFile);
 
@@ -14,11 +14,11 @@ const ROOT = join(import.meta.dirname, '../../..');
 /**
  * The released commit to test against. Each released commit has its own vitest project, which sets `LEASEHOLD_RELEASE`.
  */
-export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
+export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? TESTED_COMMITS[0]) as Release;
 
-/** Whether the release under test is this one or a later one. */
-export function isSince(commit: Release): boolean {
-  return COMMITS.indexOf(RELEASE) >= COMMITS.indexOf(commit);
+/** Whether a release, by default the one under test, is this commit or a later one. */
+export function isSince(commit: Release, release: Release = RELEASE): boolean {
+  return COMMITS.indexOf(release) >= COMMITS.indexOf(commit);
 }
 
 /**
@@ -73,7 +73,7 @@ async function buildCurrent(): Promise<void> {
  * @throws ReleasedUnavailableError
  */
 export async function findReleased(): Promise<void> {
-  for (const commit of COMMITS) {
+  for (const commit of TESTED_COMMITS) {
     if (!existsSync(directoryOf(commit))) await buildReleased(commit);
   }
 }

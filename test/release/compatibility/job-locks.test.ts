@@ -13,6 +13,7 @@ import { MixedCluster } from './mixed-cluster.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const JOBS = '/apis/batch/v1/namespaces/default/jobs';
+const HAS_JOB_LOCKS = isSince('ae1e30f1a704');
 
 let server: Cluster;
 let cluster: MixedCluster;
@@ -30,7 +31,7 @@ beforeAll(async () => {
 });
 
 function startOperator(version: Version): Program {
-  const flags = version === 'current' ? ['--job-locks'] : [];
+  const flags = version === 'current' || HAS_JOB_LOCKS ? ['--job-locks'] : [];
   const operator = cluster.start(version, 'operator', '--port', '0', '--pod-locks', ...flags);
   onTestFinished(async () => {
     await operator.end();
@@ -109,7 +110,35 @@ it('a released client grants the lock to a Job, and waits for all its Pods and b
   expect(await acquiring).toBeGreaterThan(later);
 });
 
-onlyIf(isSince('0a7593e4966a')).test(
+onlyIf(HAS_JOB_LOCKS).test(
+  'a Job keeps its lock between its Pods through a rollback and an upgrade',
+  async () => {
+    let operator = startOperator('current');
+    const client = await cluster.join('released', 'waiter');
+    const createPod = await createJob('retried');
+    let pod = 'initial';
+    await createPod(pod);
+    let token = await tokenOf(pod);
+    const acquiring = client.call('lock', 'retried');
+    await client.call('waits', 'retried');
+
+    for (const version of ['released', 'current'] as const) {
+      await endPod(pod);
+      await operator.end();
+      operator = startOperator(version);
+      pod = `under-${version}`;
+      await createPod(pod);
+      expect(await tokenOf(pod)).toBeGreaterThan(token);
+      token = await tokenOf(pod);
+      await untilEntries('retried', [pod], ['client']);
+    }
+    await endPod(pod);
+    await server.expect('DELETE', `${JOBS}/retried`);
+    expect(await acquiring).toBeGreaterThan(token);
+  },
+);
+
+onlyIf(isSince('0a7593e4966a') && !HAS_JOB_LOCKS).test(
   'after a rollback, each running Pod of a Job keeps the lock, and further Pods queue',
   async () => {
     let operator = startOperator('current');

@@ -1,4 +1,6 @@
 interface Released {
+  /** The version in its package.json. */
+  readonly version: string;
   /** The arguments for `node` that build this version after `npm ci`. */
   readonly build: readonly string[];
   /** The test files to skip for this version. */
@@ -11,12 +13,14 @@ interface Released {
  */
 export const RELEASES = {
   ecec1ab33d83: {
+    version: '0.1.0',
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
     // Most of these files test features that this version lacks. `command-line` is redundant here, because the latest
     // released version has all commands of this version.
     without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
   },
   '22013ae2d0fb': {
+    version: '0.1.0',
     build: ['scripts/build.ts'],
     // This version has no sidecar. It also stores neither the previous leader of an election nor the clients of a lock
     // server, and `handover` tests those two records. `job-locks` starts a real API server, so it runs only for the
@@ -24,14 +28,22 @@ export const RELEASES = {
     without: ['sidecar', 'handover', 'job-locks'],
   },
   b5bcb80423be: {
+    version: '0.2.0',
     build: ['scripts/build.ts'],
     without: ['job-locks'],
   },
   '0a7593e4966a': {
+    version: '0.2.0',
     build: ['scripts/build.ts'],
     without: [],
   },
   '8df0b695f229': {
+    version: '0.3.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
+  ae1e30f1a704: {
+    version: '0.4.0',
     build: ['scripts/build.ts'],
     without: [],
   },
@@ -40,3 +52,13 @@ export const RELEASES = {
 export type Release = keyof typeof RELEASES;
 
 export const COMMITS = Object.keys(RELEASES) as Release[];
+
+/** The releases that this run builds and tests. The tiers of CI divide them by `LEASEHOLD_RELEASES`. */
+export const TESTED_COMMITS = select(process.env.LEASEHOLD_RELEASES ?? 'all');
+
+function select(which: string): readonly Release[] {
+  if (which === 'all') return COMMITS;
+  if (which === 'newest') return COMMITS.slice(-1);
+  if (which === 'older') return COMMITS.slice(0, -1);
+  throw new Error(`LEASEHOLD_RELEASES must be all, newest or older, and is "${which}"`);
+}
