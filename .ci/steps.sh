@@ -4,6 +4,22 @@
 logs=${logs:?}
 declare -A running=()
 failed=()
+# The names of the steps to run. If it is empty, all steps run.
+selected=()
+
+# contains WORD WORDS...
+contains() { [[ " ${*:2} " == *" $1 "* ]]; }
+
+is_selected() { [ "${#selected[@]}" -eq 0 ] || contains "$1" "${selected[@]}"; }
+
+# names_in FUNCTION...: prints the names of the steps in these functions, without running them.
+# shellcheck disable=SC2317,SC2329
+names_in() (
+  step() { echo "$1"; }
+  start() { echo "$1"; }
+  finish() { :; }
+  for steps in "$@"; do "$steps"; done
+)
 
 # Each background step has a process group of its own, which includes the programs that npm starts.
 stop_background_steps() {
@@ -28,12 +44,14 @@ timed() {
 
 # step NAME COMMAND...: runs a step in the foreground.
 step() {
+  is_selected "$1" || return 0
   echo "==> $1: ${*:2}"
   timed "$@" | tee "$logs/$1.log" || failed+=("$1")
 }
 
 # start NAME COMMAND...: starts a step in the background.
 start() {
+  is_selected "$1" || return 0
   set -m
   timed "$@" >"$logs/$1.log" &
   running[$1]=$!
@@ -44,6 +62,7 @@ start() {
 finish() {
   local name
   for name in "$@"; do
+    is_selected "$name" || continue
     wait "${running[$name]}" || failed+=("$name")
     unset "running[$name]"
     echo "==> $name"

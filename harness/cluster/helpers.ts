@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import {
   connect,
   type ConnectOptions,
@@ -9,7 +10,7 @@ import type { ClusterAccess } from './access.ts';
 import { applicationKubeconfig } from './application.ts';
 import type { Method } from './client.ts';
 import type { RequestCounts } from './metrics.ts';
-import { LONG_TTL } from '../util/durations.ts';
+import { LONG_TTL, POLL_TIMEOUT_MS } from '../util/durations.ts';
 
 /** A client, and the events that it has emitted so far. */
 export interface Client {
@@ -79,14 +80,16 @@ export async function leaseNames(cluster: Requester, namespace: string): Promise
   return (body as { items: Lease[] }).items.map((lease) => lease.metadata.name);
 }
 
-/** Polls until the result satisfies the predicate. Only the test's timeout limits the wait. */
+/** Polls until the result satisfies the predicate. */
 export async function until<T>(
   poll: () => Promise<T>,
   satisfies: (result: T) => boolean,
 ): Promise<T> {
+  const deadline = performance.now() + POLL_TIMEOUT_MS;
   for (;;) {
     const result = await poll();
     if (satisfies(result)) return result;
+    if (performance.now() > deadline) throw new Error(`a poll timed out with ${inspect(result)}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

@@ -1,17 +1,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { childIdsOf, stateOf } from './process-table.ts';
+import { POLL_TIMEOUT_MS } from '../util/durations.ts';
 
 /** The CLI's TypeScript entry point, which Node.js can run directly. */
 export const SOURCE = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 /** The CLI that tests run. `npm test` uses the build, which starts in half the time. */
 export const MAIN = process.env.LEASEHOLD_PROGRAM ?? SOURCE;
 const POLL_MS = 25;
-/**
- * The timeout of `eventually()`. It is shorter than the test timeout, so that the error can say what the test was
- * waiting for.
- */
-const MAX_WAIT_MS = 240_000;
 
 export interface Finished {
   readonly code: number | null;
@@ -174,7 +170,7 @@ export async function eventually<T>(
   what: string,
   poll: () => T | Promise<T>,
 ): Promise<NonNullable<T>> {
-  const deadline = performance.now() + MAX_WAIT_MS;
+  const deadline = performance.now() + POLL_TIMEOUT_MS;
   for (;;) {
     const seen = await poll();
     if (seen) return seen;

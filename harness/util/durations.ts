@@ -11,3 +11,9 @@ export const LONG_TTL = '120s';
  * `leasehold elect --http` waits for that difference before it resigns, so a larger difference would slow down tests.
  */
 export const LONG_TERM = { leaseDuration: '120s', renewDeadline: '115s' } as const;
+
+/**
+ * How long a poll waits. It ends before the test's timeout, so that the error can say what was missing. The default
+ * suits Pods and benchmarks; `vitest.config.ts` shortens it for all other tests.
+ */
+export const POLL_TIMEOUT_MS = Number(process.env.LEASEHOLD_TEST_POLL_MS ?? 240_000);

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
@@ -36,6 +36,46 @@ needs(installed('bash')).test('the last lines of a failed CI run name the failed
     expect.stringContaining('expected 1 to be 2'),
     `FAILED: silent tests. The logs are in ${logs}`,
   ]);
+});
+
+/** Runs a copy of `.ci/run` whose programs only print their arguments. */
+function runCi(...args: string[]) {
+  cpSync(join(ROOT, '.ci'), directory('.ci'), { recursive: true });
+  for (const program of ['install', 'npm', 'node']) {
+    const script = `#!/bin/sh\necho "ran ${program} $* releases=\${LEASEHOLD_RELEASES:-all}"`;
+    writeFileSync(directory(`.ci/${program}`), script, { mode: 0o755 });
+  }
+  const { status, stdout, stderr } = spawnSync('bash', [directory('.ci/run'), ...args], {
+    env: { PATH: `${directory('.ci')}:${process.env.PATH ?? ''}`, HOME: 'home' },
+    encoding: 'utf8',
+  });
+  return { status, stderr, commands: stdout.match(/(?<=^ran ).*/gm) ?? [] };
+}
+
+needs(installed('bash')).describe('.ci/run --full', () => {
+  test('runs only the named steps and their installations', () => {
+    expect(runCi('--full', 'soak', 'clients')).toMatchObject({
+      status: 0,
+      commands: [
+        'node scripts/install-missing.js releases=all',
+        'install home/.cache/leasehold/conda --full releases=newest',
+        'npm run test:clients releases=newest',
+        'npm run soak releases=all',
+      ],
+    });
+  });
+
+  test('runs all steps for the ledger', () => {
+    const { commands } = runCi('--full');
+    expect(commands).toContain('npm run soak releases=all');
+    expect(runCi('--full', 'ledger').commands).toEqual(commands);
+  });
+
+  test('rejects an unknown step before it runs any, and lists the steps', () => {
+    const { stderr, ...result } = runCi('--full', 'soak', 'mutant');
+    expect(result).toEqual({ status: 64, commands: [] });
+    expect(stderr).toMatch(/no step "mutant".*Steps: .*mutants/s);
+  });
 });
 
 test('--exclude also applies to a project that has exclusions of its own', () => {
