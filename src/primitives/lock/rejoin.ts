@@ -42,17 +42,17 @@ export class Rejoin {
     return this.#hasFailed;
   }
 
-  /** Sends the release with the new queue entry. Returns undefined, and sends nothing, if the join must be separate. */
-  write(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> | undefined {
-    if (settlement.granted.length === 0) return undefined;
+  /** False if the join must be a separate write. */
+  isPossible(record: LockRecord): boolean {
     // Try only once. The new entry must not delay the release by repeated conflicts, or by a limit of the guard.
-    if (this.#result || !this.#session.open) return undefined;
+    if (this.#result || !this.#session.open) return false;
     // Leave the free slot of a full queue to the processes that wait outside.
-    if (record.queue.length >= MAX_WAITERS) return undefined;
-    return hasConflictingSpec(this.#target, record) ? undefined : this.#send(record, settlement);
+    if (record.queue.length >= MAX_WAITERS) return false;
+    return !hasConflictingSpec(this.#target, record);
   }
 
-  async #send(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> {
+  /** Sends the release with the new queue entry. */
+  async write(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> {
     const target = this.#target;
     const attempt = this.#session.newAttempt(target.name.lease, this.#data);
     this.#result = { attempt, uid: record.uid, changes: target.view.changes };

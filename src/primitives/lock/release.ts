@@ -5,21 +5,14 @@ import { isGuardDenial } from '../../kube/principal.ts';
 import { isTemporary } from '../../kube/status-error.ts';
 import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { frontLabelChanges } from '../../protocol/front-labels.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../protocol/record.ts';
+import { MAX_REJECTIONS, planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import type { Rejoin } from './rejoin.ts';
 import { handOver, removeEntries, writeSettlement } from './writes.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
-/**
- * Normally one write both releases the lock and grants it to the next waiter. After this many rejections of that write,
- * the holder only removes its own entry, with a patch. The rejections may come from conflicts with another client, or
- * from the guard (admission policy). The patch needs no resourceVersion, and the guard always allows the removal. After
- * twice as many rejections, the session marks the attempt as abandoned.
- */
-const MAX_REJECTIONS = 5;
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
 
 interface ReleaseOptions {
@@ -109,7 +102,8 @@ export async function removeStaleEntry(
 
 /**
  * The backoff for releasing a lock. Unlike the backoff of other writes, it also retries after permanent rejections.
- * Conflicts, permanent rejections and denials by the guard all count towards `MAX_REJECTIONS`.
+ * Conflicts, permanent rejections and denials by the guard all count towards `MAX_REJECTIONS`. After twice as many,
+ * the attempt is abandoned.
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
@@ -151,34 +145,37 @@ async function writeRelease(
   rejoin: Rejoin | undefined,
 ): Promise<Outcome<unknown>> {
   const { deaths, deps, labelPolicy } = target.context;
-  const lock = target.name.original;
-  const holds = record.holders.some((entry) => entry.id === attempt.id);
-  // If other readers still hold the lock, this write cannot grant the lock to a waiter. So remove the entry with a
-  // patch, which cannot conflict with the writes of other readers.
-  const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
-  const settlement = settle(record, deaths.isDead, attempt.id);
-  const mayLabel = holds && labelPolicy.isAllowed && settlement.action === 'write';
-  const labels = mayLabel ? frontLabelChanges(record, settlement) : undefined;
-  if (rejections < MAX_REJECTIONS && holds && !isShared) {
-    // This cannot happen: removing a holder always changes the Lease.
-    if (settlement.action === 'none')
-      throw new Error('internal error: releasing the lock would not change its Lease');
-    if (settlement.action === 'delete') return writeSettlement(target, record, settlement);
-    const update = { ...settlement, labels };
-    // After a rejection of the patch, use compare-and-swap, which every version of the guard accepts.
-    const write = rejections <= (rejoin?.hasFailed ? 1 : 0) ? handOver : writeSettlement;
-    const outcome = await (rejoin?.write(record, update) ?? write(target, record, update));
-    if (labels) labelPolicy.record(outcome);
-    if (outcome.kind === 'done') {
-      for (const { id } of settlement.granted) {
-        deps.observe({ type: 'granted', lock, to: id });
-      }
+  const plan = planRelease(record, {
+    attemptId: attempt.id,
+    isReader: target.spec.mode === 'shared',
+    isDead: deaths.isDead,
+    mayLabel: labelPolicy.isAllowed,
+    mayRejoin: rejoin?.isPossible(record) ?? false,
+    hasRejoinFailed: rejoin?.hasFailed ?? false,
+    rejections,
+  });
+  const outcome = await send(target, attempt, record, plan, rejoin);
+  if (plan.labels) labelPolicy.record(outcome);
+  if (outcome.kind === 'done' && plan.settlement?.action === 'write') {
+    for (const { id } of plan.settlement.granted) {
+      deps.observe({ type: 'granted', lock: target.name.original, to: id });
     }
-    return outcome;
   }
+  return outcome;
+}
+
+async function send(
+  target: LockTarget,
+  attempt: Attempt,
+  record: LockRecord,
+  { write, settlement, labels }: ReleasePlan,
+  rejoin: Rejoin | undefined,
+): Promise<Outcome<unknown>> {
+  if (write === 'rejoin' && rejoin) return rejoin.write(record, settlement);
+  if (write === 'handover') return handOver(target, record, settlement);
+  if (settlement) return writeSettlement(target, record, settlement);
   // The labels notify the waiters that must now settle.
   const outcome = await removeEntries(target, attempt, record.uid, labels);
-  if (labels) labelPolicy.record(outcome);
   if (outcome.kind !== 'done') return outcome;
   target.view.wrote(outcome.body);
   await settleEmpty(target);

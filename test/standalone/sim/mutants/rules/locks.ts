@@ -186,7 +186,7 @@ export const locks: Rules = {
     rule: 'After five conflicts or rejections in a row / it removes its entry by a patch without a `resourceVersion`, and a waiter settles',
     without:
       'If a controller edits the lock all the time, a holder that has released stays in the record.',
-    file: 'src/primitives/lock/release.ts',
+    file: 'src/protocol/release-plan.ts',
     find: 'const MAX_REJECTIONS = 5;',
     replace: 'const MAX_REJECTIONS = 1e9;',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
