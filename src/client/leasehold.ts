@@ -15,6 +15,7 @@ import type { ElectionOptions } from '../primitives/election/options.ts';
 import { type Group, Groups } from '../primitives/group/group.ts';
 import { statusReader } from '../inspect/status-reader.ts';
 import { leaseApi, requestTimeout } from '../kube/lease/lease-api.ts';
+import { CircuitBreaker } from '../kube/transport/circuit-breaker.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
 import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
@@ -64,7 +65,8 @@ export class Leasehold implements AsyncDisposable {
   readonly identity: string;
   /** @internal */
   readonly clock: Clock;
-  readonly #requests: Requests;
+  /** @internal Other requests of this process can share it, to learn of outages and dead connections. */
+  readonly breaker: CircuitBreaker;
   /** The sessions that this process uses as a client of lock servers. */
   readonly #clientSessions: Sessions;
   readonly #locks: Locks;
@@ -87,7 +89,7 @@ export class Leasehold implements AsyncDisposable {
 
   /** @internal */
   constructor(
-    requests: Requests,
+    transport: Requests,
     deps: Deps,
     settings: {
       namespace: string;
@@ -115,7 +117,8 @@ export class Leasehold implements AsyncDisposable {
     this.namespace = namespace;
     this.identity = identity.name;
     this.clock = deps.clock;
-    this.#requests = requests;
+    const requests = new CircuitBreaker(transport, deps, namespace);
+    this.breaker = requests;
     this.ttlMs = ttl * 1_000;
     this.#network = settings.network ?? tlsNetwork();
     this.#onClosed = onClosed;
@@ -372,7 +375,7 @@ export class Leasehold implements AsyncDisposable {
     stopWaiting();
     deaths.close();
     await Promise.all([sessions.close(tasks.finished()), this.#clientSessions.close()]);
-    this.#requests.close();
+    this.breaker.close();
     this.#onClosed();
   }
 }

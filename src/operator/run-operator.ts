@@ -52,7 +52,17 @@ export async function runOperator(
     cluster.transport.metadata,
   );
   const missing = await checkOperatorPermissions(transport, namespaces, namespace, options);
-  const events = new EventWriter(transport, clock, metrics.countEvent);
+  const leasehold = await connectTo(
+    () => Promise.resolve({ ...cluster, transport }),
+    {
+      checkPermissions: false,
+      logger,
+    },
+    { onRenewal: metrics.onRenewal },
+  );
+  // The election's frequent requests reveal dead connections, so that the informers' watches are replaced too.
+  const requests = leasehold.breaker;
+  const events = new EventWriter(requests, clock, metrics.countEvent);
   const log = operatorLog(logger, clock);
   const report = (item: Report): void => {
     log(item);
@@ -63,7 +73,7 @@ export async function runOperator(
     const error = new LeaseholdError('FORBIDDEN', `the operator is not permitted to ${rule}`);
     report({ type: 'failed', what: 'watch all namespaces', error });
   }
-  const deps = { requests: transport, clock, random: Math.random, report };
+  const deps = { requests, clock, random: Math.random, report };
   const manager = new Manager({ ...settings, ...deps, namespaces });
   metrics.observe(manager);
   const { registry } = metrics;
@@ -76,14 +86,6 @@ export async function runOperator(
   const probes = await serveProbes(
     { isReady: () => manager.cache.synced, livenessProblem, registry },
     port,
-  );
-  const leasehold = await connectTo(
-    () => Promise.resolve({ ...cluster, transport }),
-    {
-      checkPermissions: false,
-      logger,
-    },
-    { onRenewal: metrics.onRenewal },
   );
   try {
     const where = namespaces?.join(', ') ?? 'all namespaces';

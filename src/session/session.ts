@@ -135,6 +135,7 @@ export class Session {
   readonly #observe: Observer;
   readonly #announcer: Announcer;
   readonly #lost = new AbortController();
+  readonly #retired = new AbortController();
   #allocated = 0;
   /** The attempts in the state `current` or `leaving`, by id. */
   readonly #attempts = new Map<string, Attempt>();
@@ -207,6 +208,11 @@ export class Session {
 
   get signal(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  /** Aborts when the process ends the session without having lost it. */
+  get retired(): AbortSignal {
+    return this.#retired.signal;
   }
 
   /** The reason why the session's locks are lost. Read it only after the session is lost. */
@@ -335,6 +341,7 @@ export class Session {
   }
 
   end(): Promise<void> {
+    if (this.valid) this.#retired.abort();
     return this.#keepAlive.end();
   }
 

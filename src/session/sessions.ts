@@ -2,7 +2,7 @@ import { isAborted, unlessAborted } from '../util/abort.ts';
 import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
 import { inBackground, pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
-import { closed, type LeaseholdError } from '../util/errors.ts';
+import { closed } from '../util/errors.ts';
 import { microTime, type Lease, type OwnerReference } from '../protocol/lease.ts';
 import { randomHex, sessionPrefix } from '../protocol/lease-name.ts';
 import type { Deps } from '../util/deps.ts';
@@ -65,11 +65,12 @@ export class Sessions {
   readonly #options: SessionOptions;
   readonly #announcer: Announcer;
   #current: Session | undefined;
-  #starting: Promise<Session> | undefined;
+  #starting: Promise<void> | undefined;
   readonly #all = new Set<Session>();
   readonly #views = new WeakMap<Session, LeaseView>();
   readonly #ending = new Map<Session, Promise<void>>();
-  readonly #failFastCallers = new Set<(error: LeaseholdError) => void>();
+  /** The callers that wait for a new session. A shared promise would keep those that give up in memory. */
+  readonly #callers = new Set<PromiseWithResolvers<Session> & { readonly failsFast: boolean }>();
   readonly #closing = new AbortController();
   /**
    * Aborts a pending CREATE of a session a few seconds after `close()`. An immediate abort could leak a Lease that the
@@ -93,27 +94,24 @@ export class Sessions {
     this.#isWatched = options.isWatched ?? false;
   }
 
-  /** Returns a session for a new attempt. Retries while the API server cannot be reached. */
-  async current(): Promise<Session> {
+  /**
+   * Returns a session for a new attempt, or undefined if `signal` aborts first. Retries while the API server cannot be
+   * reached, unless the caller `failsFast`.
+   */
+  async current(signal?: AbortSignal, { failsFast = false } = {}): Promise<Session | undefined> {
+    if (signal?.aborted) return undefined;
     if (this.#closing.signal.aborted) throw closed();
     const session = this.#current;
     if (session?.open) return session;
     if (session) this.#retire(session);
     this.#current = undefined;
-    this.#starting ??= inBackground(this.#deps.clock, () =>
-      this.#start().finally(() => (this.#starting = undefined)),
-    );
-    return this.#starting;
-  }
-
-  /** Like {@link current}, but fails immediately if the API server cannot be reached. */
-  async currentNow(): Promise<Session> {
-    const { promise: refused, reject } = Promise.withResolvers<never>();
-    this.#failFastCallers.add(reject);
+    const caller = { ...Promise.withResolvers<Session>(), failsFast };
+    this.#callers.add(caller);
+    this.#starting ??= inBackground(this.#deps.clock, () => this.#startForCallers());
     try {
-      return await Promise.race([this.current(), refused]);
+      return await unlessAborted(caller.promise, signal);
     } finally {
-      this.#failFastCallers.delete(reject);
+      this.#callers.delete(caller);
     }
   }
 
@@ -182,10 +180,20 @@ export class Sessions {
     this.#closing.abort();
     void workFinished.then(() => this.#drained.abort());
     const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => this.#abortCreate.abort());
-    await this.#starting?.catch(() => undefined);
+    await this.#starting;
     cancel();
     for (const session of this.#all) this.#retire(session);
     await Promise.all(this.#ending.values());
+  }
+
+  async #startForCallers(): Promise<void> {
+    try {
+      const session = await this.#start();
+      for (const { resolve } of this.#callers) resolve(session);
+    } catch (error) {
+      for (const { reject } of this.#callers) reject(error);
+    }
+    this.#starting = undefined;
   }
 
   async #start(): Promise<Session> {
@@ -224,8 +232,9 @@ export class Sessions {
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
       const delay = retryPolicy.onFailure(confirmed, 'create');
-      for (const rejectCaller of this.#failFastCallers)
-        rejectCaller(errorOf(confirmed, `create ${what}`));
+      for (const { failsFast, reject } of this.#callers) {
+        if (failsFast) reject(errorOf(confirmed, `create ${what}`));
+      }
       await pause(clock, delay, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }

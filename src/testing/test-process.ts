@@ -92,6 +92,7 @@ export class TestProcess {
   /** Restores the network after {@link TestProcess.disconnect}. */
   reconnect(): void {
     this.#host.cut = false;
+    this.#host.run(() => this.leasehold.breaker.reset());
     this.#requests.breakWatches();
     this.#network.breakAll(this.#host);
   }

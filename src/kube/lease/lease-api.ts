@@ -3,7 +3,7 @@ import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { PatchOperation } from '../../protocol/handover-patch.ts';
 import { withQuotaAwareCreate } from './quota-aware-create.ts';
 import { asLease } from './lease-shape.ts';
-import type { Done, LeaseOutcome, Outcome } from '../outcome.ts';
+import type { Done, LeaseOutcome, Outcome, Unknown } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
 import type { KubeRequest, Requests } from '../transport/transport.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
@@ -39,7 +39,7 @@ export const WRITE_TIMEOUT_MS = requestTimeout(DEFAULT_TTL_SECONDS * 1_000);
 
 export interface RequestLimits extends Pick<
   KubeRequest,
-  'deadline' | 'signal' | 'lane' | 'isHedge' | 'isRetriedByCaller'
+  'deadline' | 'signal' | 'queueSignal' | 'lane' | 'isHedge' | 'isRetriedByCaller'
 > {
   /**
    * The manager to record in `managedFields`. A process that writes another process's Lease uses a separate field
@@ -75,6 +75,8 @@ export interface LeaseApi {
    * {@link RetryPolicy}.
    */
   readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
+  /** Returns the cause while the API server is known not to respond. */
+  outage(): Unknown | undefined;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
   getCached(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
@@ -131,6 +133,7 @@ export function leaseApi(
   return {
     namespace,
     recentErrors: new Map(),
+    outage: () => requests.outage?.(),
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),

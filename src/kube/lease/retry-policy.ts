@@ -114,6 +114,11 @@ export class RetryPolicy {
     return Math.max(retryAfterOf(outcome), this.#failureBackoff.next(this.#options.most));
   }
 
+  /** Reports the failure of a request that has a backoff of its own. */
+  report(outcome: Failure, action: string): void {
+    this.#report(errorOf(outcome, `${action} ${this.#options.what}`), this.#history);
+  }
+
   /** Waits for the backoff after a failed request, or until `signal` aborts. */
   async wait(outcome: Failure, action: string, signal?: AbortSignal): Promise<void> {
     await pause(this.#source.deps.clock, this.onFailure(outcome, action), signal);
@@ -133,7 +138,7 @@ export class RetryPolicy {
     const delay = this.onFailure(outcome, action);
     const minDelay = Math.min(delay, MIN_RETRY_MS);
     await pause(clock, minDelay, signal);
-    await wakeup.sleep(clock, delay - minDelay);
+    if (!signal?.aborted) await wakeup.sleep(clock, delay - minDelay);
   }
 
   /** Returns the backoff after a conflict, in milliseconds. It grows with each consecutive conflict. */
@@ -221,14 +226,21 @@ function isExpectedFailure(outcome: Failure): boolean {
 
 /**
  * Returns the most recent error of the operation on this Lease. If there is none, returns the most recent error of the
- * session. Ignores errors from before `since`, and errors older than `RECENT_ERROR_MS`.
+ * session, or the cause of an outage. Ignores errors from before `since`, and errors older than `RECENT_ERROR_MS`.
+ *
+ * @param keys - the operations whose errors count
  */
 export function recentErrorOf(
   { api, deps }: { readonly api: LeaseApi; readonly deps: Pick<Deps, 'clock'> },
   lease: string,
   since: number,
+  keys: readonly string[] = [lease, SESSION_KEY],
 ): LeaseholdError | undefined {
   const from = Math.max(since, deps.clock.now() - RECENT_ERROR_MS);
-  const failures = [lease, SESSION_KEY].flatMap((key) => api.recentErrors.get(key) ?? []);
-  return failures.find(({ at }) => at >= from)?.error;
+  const failures = keys.flatMap((key) => api.recentErrors.get(key) ?? []);
+  const outage = api.outage();
+  return (
+    failures.find(({ at }) => at >= from)?.error ??
+    (outage && errorOf(outage, `access Lease ${lease}`))
+  );
 }

@@ -25,6 +25,7 @@ export class RequestSemaphore {
       this.#free -= 1;
       return true;
     }
+    if (signal?.aborted) return false;
     return new Promise((resolve) => {
       const settle = (acquired: boolean): void => {
         cancelTimer();

@@ -37,6 +37,7 @@ export class SharedConnections {
   readonly #clock: Clock;
   readonly #connections = new Set<Connection>();
   #connecting: Promise<Connection | undefined> | undefined;
+  #abortHandshake: (() => void) | undefined;
   #supported: boolean;
 
   constructor(access: ClusterAccess, endpoint: Endpoint, clock: Clock) {
@@ -77,6 +78,12 @@ export class SharedConnections {
 
   close(): void {
     this.#supported = false;
+    this.drop();
+  }
+
+  /** Destroys all connections, including one that is being opened. */
+  drop(): void {
+    this.#abortHandshake?.();
     for (const { session } of this.#connections) session.destroy();
   }
 
@@ -103,6 +110,7 @@ export class SharedConnections {
   async #connect(): Promise<Connection | undefined> {
     const { tls } = this.#access;
     const socket = await this.#handshake(tls);
+    this.#abortHandshake = undefined;
     if (!socket || !this.#supported) {
       socket?.destroy();
       return undefined;
@@ -133,8 +141,8 @@ export class SharedConnections {
     // The agent only opens the connection, possibly through a proxy. The connection is not added to the agent's pool.
     const agent = this.#access.agent?.(options) ?? new builtins.https.Agent(options);
     return new Promise((resolve) => {
-      let giveUp = (): void => agent.destroy();
-      const cancel = this.#clock.schedule(CONNECT_DEADLINE_MS, () => giveUp());
+      this.#abortHandshake = () => agent.destroy();
+      const cancel = this.#clock.schedule(CONNECT_DEADLINE_MS, () => this.#abortHandshake?.());
       const settle = (result: TLSSocket | undefined): void => {
         cancel();
         resolve(result);
@@ -144,7 +152,7 @@ export class SharedConnections {
           settle(undefined);
           return;
         }
-        giveUp = () => socket.destroy();
+        this.#abortHandshake = () => socket.destroy();
         socket.on('error', (error: NodeJS.ErrnoException) => {
           if (error.code === NO_COMMON_PROTOCOL) this.#supported = false;
         });

@@ -36,16 +36,14 @@ export interface ClusterAccess {
   onAccepted?(): void;
 }
 
-/**
- * Selects a connection pool. Each lane has its own sockets, so that a burst of lock requests cannot delay a session
- * renewal.
- */
-export type Lane = 'requests' | 'heartbeats' | 'watches';
+/** Each lane has its own limit of connections, so that a burst of lock requests cannot delay a renewal. */
+export type Lane = 'requests' | 'heartbeats' | 'campaigns' | 'watches';
 
 export const MAX_SOCKETS: Record<Lane, number> = {
   requests: 16,
-  // On a slow API server, each election and session has a renewal in flight all the time, and may hedge it.
-  heartbeats: 256,
+  // A renewal never waits for a connection. Each session and term limits its own hedged requests.
+  heartbeats: Number.POSITIVE_INFINITY,
+  campaigns: 256,
   watches: Number.POSITIVE_INFINITY,
 };
 
@@ -76,7 +74,8 @@ export class Sockets {
     this.#tls = access.tls;
   }
 
-  agent(lane: Lane): HttpAgent {
+  agent(requested: Lane): HttpAgent {
+    const lane = poolOf(requested);
     const { tls } = this.#access;
     if (tls !== this.#tls) this.#rotate(tls);
     let agent = this.#agents.get(lane);
@@ -95,8 +94,12 @@ export class Sockets {
    * sockets are then probably dead too.
    */
   dropIdle(lane: Lane): void {
-    const agent = this.#agents.get(lane);
+    const agent = this.#agents.get(poolOf(lane));
     if (agent) dropIdle(agent);
+  }
+
+  dropAllIdle(): void {
+    for (const agent of this.#agents.values()) dropIdle(agent);
   }
 
   close(): void {
@@ -146,6 +149,11 @@ export class Sockets {
     if (this.#access.agent) return this.#access.agent(options);
     return isSecure ? new builtins.https.Agent(options) : new builtins.http.Agent({ ...options });
   }
+}
+
+/** A new leader renews on the connection of its campaign. */
+function poolOf(lane: Lane): Lane {
+  return lane === 'campaigns' ? 'heartbeats' : lane;
 }
 
 function isBusy({ sockets }: HttpAgent): boolean {

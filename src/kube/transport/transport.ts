@@ -20,6 +20,8 @@ export interface KubeRequest {
   /** The total timeout in milliseconds, including waits for `Retry-After`; 10,000 by default. */
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
+  /** Unlike `signal`, this cancels the request only while it waits to be sent, so the outcome stays known. */
+  readonly queueSignal?: AbortSignal | undefined;
   readonly lane?: Lane;
   /** Whether an earlier request for the same purpose has no response yet. This one then opens a new connection. */
   readonly isHedge?: boolean;
@@ -40,6 +42,10 @@ export interface Requests {
     deadline: number,
     signal: AbortSignal,
   ): Promise<Outcome<WatchStream>>;
+  /** Returns the cause while the API server is known not to respond. */
+  outage?(): Unknown | undefined;
+  /** Closes the connections that later requests and watches would reuse. */
+  dropConnections?(): void;
   close(): void;
 }
 
@@ -77,6 +83,7 @@ export class Transport implements Requests {
     this.#semaphores = {
       requests: new RequestSemaphore(MAX_SOCKETS.requests, clock),
       heartbeats: new RequestSemaphore(MAX_SOCKETS.heartbeats, clock),
+      campaigns: new RequestSemaphore(MAX_SOCKETS.campaigns, clock),
       watches: new RequestSemaphore(MAX_SOCKETS.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
@@ -106,7 +113,8 @@ export class Transport implements Requests {
       if (outcome.kind === 'refused' && outcome.status === 429 && !request.isRetriedByCaller) {
         const wait = outcome.retryAfter ?? 1_000;
         if (this.#clock.now() + wait >= deadline || request.signal?.aborted) return outcome;
-        await pause(this.#clock, wait, request.signal);
+        await pause(this.#clock, wait, request.queueSignal ?? request.signal);
+        if (request.queueSignal?.aborted) return outcome;
         continue;
       }
       if (request.method === 'GET' && isStaleSocket(outcome) && !resent) {
@@ -126,6 +134,11 @@ export class Transport implements Requests {
     return this.#watches.open(path, query, deadline, signal);
   }
 
+  dropConnections(): void {
+    this.#watches.dropShared();
+    this.#sockets.dropAllIdle();
+  }
+
   close(): void {
     this.#watches.close();
     this.#sockets.close();
@@ -141,7 +154,7 @@ export class Transport implements Requests {
     const isExpired = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
     const timeout = deadline - this.#clock.now();
     if (isExpired(timeout)) return notSent('the deadline has passed');
-    const permit = semaphore.acquire(timeout, request.signal);
+    const permit = semaphore.acquire(timeout, request.queueSignal ?? request.signal);
     if (!(await permit)) return notSent('the deadline has passed');
     try {
       const left = deadline - this.#clock.now();

@@ -103,6 +103,10 @@ export class WatchConnections {
     }
   }
 
+  dropShared(): void {
+    this.#shared.drop();
+  }
+
   close(): void {
     this.#shared.close();
   }

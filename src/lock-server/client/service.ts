@@ -348,7 +348,7 @@ export class Service {
     while (!isAborted(closing)) {
       let session;
       try {
-        session = await unlessAborted(sessions.current(), closing);
+        session = await sessions.current(closing);
       } catch (error) {
         // The next lock request restarts this loop.
         this.#running = undefined;

@@ -1,4 +1,6 @@
 import { pause } from '../../util/clock.ts';
+import { textOf } from '../../util/errors.ts';
+import { onceEach } from '../../util/once-each.ts';
 import {
   publishedIn,
   released,
@@ -19,6 +21,9 @@ import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { KeepAlive, type Loss } from '../../session/keep-alive.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
+
+/** A release is repeated after a read. With any TTL, that read times out as early as by default. */
+const HEDGED_READ_MS = 5_000;
 
 interface TermLeaseOwner {
   /** Called at each renewal while the Lease contains a request that asks this leader to resign. */
@@ -163,7 +168,7 @@ export class TermLease {
     const limits = (isHedge: boolean): RequestLimits => {
       // A release is useful until the Lease expires for the other candidates.
       const left = validUntil + leaseDuration - renewDeadline - clock.now();
-      const deadline = Math.min(left, renewDeadline / 2, MAX_TIMEOUT_MS);
+      const deadline = Math.min(left, renewDeadline / 2, isHedge ? HEDGED_READ_MS : MAX_TIMEOUT_MS);
       return {
         deadline,
         signal: done.signal,
@@ -172,6 +177,9 @@ export class TermLease {
         isRetriedByCaller: true,
       };
     };
+    const report = onceEach((error) =>
+      deps.observe({ type: 'api-trouble', lease: name.lease, error }),
+    );
     const tryRelease = async (known?: { readonly lease: Lease }): Promise<ReleaseOutcome> => {
       const get = (lease: string) => api.get(lease, limits(!known));
       const casContext = {
@@ -194,7 +202,12 @@ export class TermLease {
           const next = candidacyMs === undefined ? free : withCandidacyAge(free, candidacyMs);
           return { write: () => api.replace(next, limits(false)), done: () => 'released' };
         },
-      ).catch(() => undefined);
+      ).catch((error: unknown) => {
+        report(
+          `cannot release election ${name.original}, so the next leader waits: ${textOf(error)}`,
+        );
+        return undefined;
+      });
       if (result) done.abort();
       return result;
     };

@@ -1,4 +1,3 @@
-import { unlessAborted } from '../../util/abort.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
@@ -75,14 +74,14 @@ export async function acquire(
     await endLostAttempt(target, attempt);
   }
   for (;;) {
-    const session = await unlessAborted(target.context.sessions.current(), signal);
+    const session = await target.context.sessions.current(signal);
     if (!session || signal.aborted) throw abortedError();
     const attempt = session.newAttempt(target.name.lease, data);
     onAttempt(attempt);
     const { view } = target;
     const mayBeFree = !view.watching && !view.state()?.lease;
     // Fast path: most locks are free, so a single CREATE acquires them.
-    const created = mayBeFree ? await step(() => create(target, attempt)) : undefined;
+    const created = mayBeFree ? await step(() => create(target, attempt, signal)) : undefined;
     const grant =
       created && !('failure' in created)
         ? created
@@ -256,7 +255,7 @@ class Acquisition {
   }
 
   async #create(): Promise<Grant | undefined> {
-    const created = await create(this.#target, this.#attempt);
+    const created = await create(this.#target, this.#attempt, this.#signal);
     return 'failure' in created ? this.#afterFailedCreate(created) : created;
   }
 
@@ -307,7 +306,13 @@ class Acquisition {
   async #join(record: LockRecord): Promise<undefined> {
     const { context, name, view } = this.#target;
     this.#joinedUid = record.uid;
-    const outcome = await join(this.#target, this.#attempt, record, this.#firstSeenVersion ?? 0n);
+    const outcome = await join(
+      this.#target,
+      this.#attempt,
+      record,
+      this.#firstSeenVersion ?? 0n,
+      this.#signal,
+    );
     if (outcome.kind !== 'done') {
       markIfInDoubt(this.#target, this.#attempt, 'join', outcome);
       await this.#afterFailure(outcome, 'join the queue of');
@@ -370,8 +375,10 @@ class Acquisition {
 
   /** Waits for the backoff delay, or until the record changes. */
   async #backOff(failure: Failure, action: string): Promise<void> {
-    await this.#retryPolicy.waitOrWake(failure, action, this.#wakeup, this.#signal);
-    if (failure.kind === 'unknown') await this.#target.view.read();
+    if (!this.#signal.aborted)
+      await this.#retryPolicy.waitOrWake(failure, action, this.#wakeup, this.#signal);
+    if (failure.kind === 'unknown' && failure.sent)
+      await this.#target.view.read({ queueSignal: this.#signal });
   }
 
   #sleep(delay: number): Promise<void> {

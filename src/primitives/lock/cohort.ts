@@ -1,4 +1,4 @@
-import { linked } from '../../util/abort.ts';
+import { linked, rejectOnAbort } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
 import type { Mode } from '../../protocol/mode.ts';
@@ -10,6 +10,7 @@ import { heldBy, describeLocalHold } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
+import { abortWhenFailing, BlockedTries, type LocalUse } from './pending-tries.ts';
 import { Rejoin, type Rejoined } from './rejoin.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
@@ -105,6 +106,7 @@ export class Cohort implements Granter {
    * acquisition of an exclusive lock at a time.
    */
   #tryCancellation: AbortController | undefined;
+  readonly #blockedTries: BlockedTries;
   /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
   /** Whether the last acquisition ended without the lock. */
@@ -119,6 +121,7 @@ export class Cohort implements Granter {
     this.target = target;
     this.#sharing = SHARING[target.spec.mode];
     this.#onIdle = onIdle;
+    this.#blockedTries = new BlockedTries(target, () => this.#use);
   }
 
   errorSince(moment: number): LeaseholdError | undefined {
@@ -163,22 +166,53 @@ export class Cohort implements Granter {
     if (this.#isClosing) throw closed();
     const open = [...this.#entries].find((entry) => this.#mayJoin(entry) && entry.isOpen);
     if (open) return open.createHold(this, caller, 'local');
-    const tryCancellation = new AbortController();
-    if (!this.#sharing.mayAcquireMore) {
-      if (this.#acquiring || this.#tryCancellation || this.#blockingEntry) return undefined;
-      this.#tryCancellation = tryCancellation;
+    if (this.#use === 'holding') return undefined;
+    const { context, name } = this.target;
+    // Errors of renewals do not hold up a try. Those of creating a session do, if the try waits for that acquisition.
+    const keys = this.#use === 'none' ? [name.lease] : undefined;
+    const failing = abortWhenFailing(this.#clock, () =>
+      recentErrorOf(context, name.lease, caller.since, keys),
+    );
+    const { signal: stop, unlink } = linked([this.#closing.signal, failing.signal, signal]);
+    const trying = this.#tryInTurn(caller, stop);
+    try {
+      return await rejectOnAbort(trying, failing.signal);
+    } catch (error) {
+      trying.then(
+        (late) => late?.release(),
+        () => undefined,
+      );
+      throw this.#closing.signal.aborted && !signal?.aborted ? closed() : error;
+    } finally {
+      failing.cancel();
+      unlink();
     }
-    const { signal: stop, unlink } = linked([this.#closing.signal, tryCancellation.signal, signal]);
+  }
+
+  async #tryInTurn(caller: Caller, signal: AbortSignal): Promise<Held | undefined> {
+    for (;;) {
+      signal.throwIfAborted();
+      if (this.#use === 'none') {
+        const result = await this.#try(caller, signal);
+        if (result !== 'preempted') return result;
+      } else if (await this.#blockedTries.isTaken(signal)) return undefined;
+    }
+  }
+
+  async #try(caller: Caller, signal: AbortSignal): Promise<Held | 'preempted' | undefined> {
+    const tryCancellation = new AbortController();
+    if (!this.#sharing.mayAcquireMore) this.#tryCancellation = tryCancellation;
+    const { signal: stop, unlink } = linked([tryCancellation.signal, signal]);
     let attempt: Attempt | undefined;
     try {
       const target = this.#targetFor(caller.weight);
       const trying = tryOnce(target, stop, caller.data, (own) => (attempt = own));
       const grant = await this.#track(trying);
+      this.#blockedTries.settleAll(true);
       return grant && this.#addEntry(target, grant).createHold(this, caller, grant.how);
     } catch (error) {
-      if (signal?.aborted || !stop.aborted) throw error;
-      if (this.#closing.signal.aborted) throw closed();
-      return undefined;
+      if (!tryCancellation.signal.aborted) throw error;
+      return 'preempted';
     } finally {
       unlink();
       this.#tryCancellation = undefined;
@@ -264,6 +298,13 @@ export class Cohort implements Granter {
     return [...this.#entries].find((entry) => entry.mode === this.target.spec.mode);
   }
 
+  get #use(): LocalUse {
+    if (this.#sharing.mayAcquireMore) return 'none';
+    const entry = this.#blockingEntry;
+    if (entry) return entry.attempt.state === 'current' ? 'holding' : 'releasing';
+    return this.#acquiring || this.#tryCancellation ? 'acquiring' : 'none';
+  }
+
   /** Whether the mode lets another caller share this entry. A downgraded entry is never shared. */
   #mayJoin(entry: HolderEntry, isNew = false): boolean {
     const { mode } = this.target.spec;
@@ -284,6 +325,7 @@ export class Cohort implements Granter {
     } else if (!this.#tryCancellation && !this.#blockingEntry) {
       this.#startAcquisition(first);
     }
+    this.#blockedTries.update();
   }
 
   /** @param releasing - resolves when the release that rejoins the queue has ended */
@@ -404,8 +446,10 @@ export class Cohort implements Granter {
   #scheduleCleanup(attempt: Attempt | undefined): void {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;
-    const expired = inBackground(this.#clock, () => removeStaleEntry(this.target, attempt, signal));
-    void this.#track(expired).then(() => this.#dispatch());
+    void inBackground(this.#clock, async () => {
+      await this.#track(removeStaleEntry(this.target, attempt, signal));
+      this.#dispatch();
+    });
   }
 
   #track<T>(task: Promise<T>): Promise<T> {
@@ -417,7 +461,11 @@ export class Cohort implements Granter {
   #linger(): void {
     this.#cancelLinger();
     if (this.#isClosing || this.#entries.size > 0) return;
-    this.#cancelLinger = this.#clock.schedule(WATCH_LINGERS_MS, () => {
+    // Calls that failed before they read the Lease have left nothing that the next caller could use.
+    const { context, view } = this.target;
+    const isUseless = !view.known && (!view.watching || context.api.outage() !== undefined);
+    if (isUseless) view.stopWatch();
+    this.#cancelLinger = this.#clock.schedule(isUseless ? 0 : WATCH_LINGERS_MS, () => {
       if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > 0) return;
       if (this.#hasGivenUp) checkBlockers(this.target);
       this.target.view.stopWatch();

@@ -94,19 +94,24 @@ export class LockAll<N extends string = string> {
     const { atMost, ...each } = options;
     const limit = atMostOf(atMost);
     const holds: Held[] = [];
-    let isComplete = false;
     try {
       for (const { lock } of this.#locks) {
         const held = await lock.tryAcquire(each);
-        if (!held) return undefined;
+        if (!held) {
+          // If the caller's signal aborts, the releases continue in the background.
+          await unlessAborted(releaseAll(holds), options.signal);
+          return undefined;
+        }
         holds.push(held);
       }
       assertValid(holds);
-      isComplete = true;
-    } finally {
-      // Release the locks that were already acquired. If the caller's signal aborts, continue releasing them in the
-      // background.
-      if (!isComplete) await unlessAborted(releaseAll(holds), options.signal);
+    } catch (error) {
+      // The releases may take as long as the outage that caused the error.
+      await unlessAborted(
+        waitForCleanup(this.#context.deps.clock, releaseAll(holds)),
+        options.signal,
+      );
+      throw error;
     }
     // Start the `atMost` timers only after all locks are held, so that they expire together.
     for (const held of holds) heldAtMost(held, limit);

@@ -1,16 +1,20 @@
+import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
-import type { Failure, Outcome } from '../../kube/outcome.ts';
+import { noResponse, type Failure, type Outcome } from '../../kube/outcome.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
 import { isTemporary } from '../../kube/status-error.ts';
 import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
+import { WRITE_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
+import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../protocol/record.ts';
+import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { MAX_REJECTIONS, planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import type { Rejoin } from './rejoin.ts';
-import { handOver, removeEntries, writeSettlement } from './writes.ts';
+import { handOver, hasEntry, removeEntries, writeSettlement } from './writes.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
@@ -39,7 +43,7 @@ export async function release(
 ): Promise<boolean> {
   const { context, view } = target;
   const { session, id } = attempt;
-  const backoff = new ReleaseBackoff(stop ? session.ttl * 1_000 : BACKOFF.maxMs);
+  const backoff = new ReleaseBackoff(target, stop ? session.ttl * 1_000 : BACKOFF.maxMs);
   attempt.leave();
   const { clock } = context.deps;
   const leave = (
@@ -50,11 +54,11 @@ export async function release(
       // If the Lease is missing or is no longer a lock, the entry is gone too.
       const record = recordIn(lease);
       if (!record) return { result: 'gone' };
-      if (!hasEntry(record, id)) return { result: 'absent' };
+      if (!hasEntry(lease, id)) return { result: 'absent' };
       const { rejections } = backoff;
       return {
         write: () => writeRelease(target, attempt, record, rejections, rejoin),
-        done: () => 'gone',
+        done: (body) => (body === 'absent' ? body : 'gone'),
       };
     });
   try {
@@ -63,6 +67,7 @@ export async function release(
       end = await leave({ timeoutMs: session.validUntil - clock.now() });
     }
     if (end === undefined) return false;
+    backoff.reset();
     attempt.gone();
     // An earlier write whose response was lost may have removed the last entry. Delete the Lease if it is now empty.
     if (end === 'absent') await settleEmpty(target);
@@ -90,7 +95,13 @@ export async function removeStaleEntry(
 ): Promise<void> {
   const { context, spec, name } = target;
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
-  await pause(context.deps.clock, delay * 1_000, stop);
+  // A session lists a limited number of abandoned attempts. Ending their waits with it bounds the timers too.
+  const { signal, unlink } = linked([
+    stop,
+    attempt.state === 'void' ? attempt.session.retired : undefined,
+  ]);
+  await pause(context.deps.clock, delay * 1_000, signal);
+  unlink();
   if (!mayRemain(attempt) || stop.aborted) return;
   // The live session lists this attempt as abandoned. Other processes therefore already treat the entry as dead, so it
   // need not be removed.
@@ -107,9 +118,12 @@ export async function removeStaleEntry(
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
+  readonly #target: LockTarget;
+  #reporter: RetryPolicy | undefined;
   readonly #backoff: ExponentialBackoff;
 
-  constructor(maxMs: number) {
+  constructor(target: LockTarget, maxMs: number) {
+    this.#target = target;
     this.#backoff = new ExponentialBackoff({ ...BACKOFF, maxMs });
   }
 
@@ -119,6 +133,11 @@ class ReleaseBackoff implements Backoff {
     // own entry.
     const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
     if (isGuard || !isTemporary(failure)) this.onConflict();
+    else {
+      const { context, name } = this.#target;
+      this.#reporter ??= new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
+      this.#reporter.report(failure, 'release');
+    }
     return Math.max(this.#backoff.next(), failure.retryAfter ?? 0);
   }
 
@@ -133,7 +152,7 @@ class ReleaseBackoff implements Backoff {
   }
 
   reset(): void {
-    // Nothing to reset: each instance is used for one `release()` call.
+    this.#reporter?.reset();
   }
 }
 
@@ -154,14 +173,43 @@ async function writeRelease(
     hasRejoinFailed: rejoin?.hasFailed ?? false,
     rejections,
   });
-  const outcome = await send(target, attempt, record, plan, rejoin);
+  const outcome = await untilReleased(
+    target,
+    attempt,
+    record,
+    send(target, attempt, record, plan, rejoin),
+  );
   if (plan.labels) labelPolicy.record(outcome);
-  if (outcome.kind === 'done' && plan.settlement?.action === 'write') {
+  if (outcome.kind === 'done' && outcome.body !== 'absent' && plan.settlement?.action === 'write') {
     for (const { id } of plan.settlement.granted) {
       deps.observe({ type: 'granted', lock: target.name.original, to: id });
     }
   }
   return outcome;
+}
+
+/**
+ * Waits for the response to a release, or until the record shows the entry as `absent`. With any TTL, the release is
+ * repeated as early as with the default one. The first write stays open, because it may only be slow.
+ */
+async function untilReleased(
+  { context, view }: LockTarget,
+  { id, session }: Attempt,
+  { version }: LockRecord,
+  response: Promise<Outcome<unknown>>,
+): Promise<Outcome<unknown>> {
+  const { clock } = context.deps;
+  const { promise, resolve, reject } = Promise.withResolvers<Outcome<unknown>>();
+  const cancel = clock.schedule(Math.max(WRITE_TIMEOUT_MS, 2 * session.latencyMs), () =>
+    resolve(noResponse(new Error('the release is overdue'))),
+  );
+  response.then(resolve, reject);
+  return unlessObserved(view, clock, promise, () => {
+    const state = view.state();
+    return state && view.version >= version && !hasEntry(state.lease, id)
+      ? observedAs('absent')
+      : undefined;
+  }).finally(cancel);
 }
 
 async function send(
@@ -188,13 +236,4 @@ async function settleEmpty(target: LockTarget): Promise<void> {
   if (!record) return;
   const settlement = settle(record, target.context.deaths.isDead);
   if (settlement.action === 'delete') await writeSettlement(target, record, settlement);
-}
-
-/**
- * Whether the Lease has an annotation for this attempt. An annotation that cannot be parsed counts too, because it
- * blocks the lock until it is removed.
- */
-function hasEntry({ lease }: LockRecord, id: string): boolean {
-  const { annotations = {} } = lease.metadata;
-  return HOLDER_PREFIX + id in annotations || QUEUE_PREFIX + id in annotations;
 }

@@ -1,4 +1,3 @@
-import { unlessAborted } from '../../util/abort.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
@@ -35,7 +34,7 @@ export async function tryOnce(
   data: string | undefined,
   onAttempt: (attempt: Attempt) => void,
 ): Promise<Grant | undefined> {
-  const session = await unlessAborted(target.context.sessions.currentNow(), signal);
+  const session = await target.context.sessions.current(signal, { failsFast: true });
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
   onAttempt(attempt);
@@ -45,7 +44,8 @@ export async function tryOnce(
   try {
     for (let round = 0; round < maxRounds && !signal?.aborted; round += 1) {
       const found =
-        (await createOnce(target, attempt)) ?? (await tryExistingLease(target, attempt, signal));
+        (await createOnce(target, attempt, signal)) ??
+        (await tryExistingLease(target, attempt, signal));
       if (found === 'taken') break;
       if (found === 'again') continue;
       if (session.valid) return found;
@@ -68,8 +68,12 @@ function aborted(): LeaseholdError {
   return new LeaseholdError('ABORTED', 'tryAcquire was aborted');
 }
 
-async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant | undefined> {
-  const created = await create(target, attempt);
+async function createOnce(
+  target: LockTarget,
+  attempt: Attempt,
+  signal: AbortSignal | undefined,
+): Promise<Grant | undefined> {
+  const created = await create(target, attempt, signal);
   if (!('failure' in created)) return created;
   const { failure } = created;
   const isDoubtful = failure.kind === 'unknown' && failure.sent;

@@ -1,8 +1,8 @@
-import { textOf } from '../../util/errors.ts';
+import { textOf, unlessThrown } from '../../util/errors.ts';
 import { formatEntry, parseEntry } from '../../protocol/entry.ts';
 import { askingForLabel } from '../../protocol/front-labels.ts';
 import { handoverPatch } from '../../protocol/handover-patch.ts';
-import { microTime, versionOf } from '../../protocol/lease.ts';
+import { microTime, versionOf, type Lease } from '../../protocol/lease.ts';
 import { newMetadata } from '../../protocol/lease-name.ts';
 import {
   HOLDER_PREFIX,
@@ -14,6 +14,8 @@ import { lockSpec, settle, type RecordChange, type RecordUpdate } from '../../pr
 import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
+import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
+import { locateAttempt } from './attempt-position.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
@@ -26,16 +28,36 @@ export interface CreateFailure {
   readonly changes: number;
 }
 
-export async function create(target: LockTarget, attempt: Attempt): Promise<Grant | CreateFailure> {
+/** @param queueSignal - cancels the request while it is unsent */
+export function create(
+  target: LockTarget,
+  attempt: Attempt,
+  queueSignal?: AbortSignal,
+): Promise<Grant | CreateFailure> {
+  const { context, view } = target;
+  return unlessObserved(view, context.deps.clock, sendCreate(target, attempt, queueSignal), () => {
+    const found = unlessThrown(() => locateAttempt(view, attempt));
+    return found?.kind === 'holding'
+      ? { attempt, version: found.version, how: 'created' as const }
+      : undefined;
+  });
+}
+
+async function sendCreate(
+  target: LockTarget,
+  attempt: Attempt,
+  queueSignal: AbortSignal | undefined,
+): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
   const { api, deps } = context;
   const { changes } = view;
   const now = microTime(deps.clock.wall());
   const entry = formatEntry({ ...entryFields(target, attempt), since: now });
-  const outcome = await api.create({
+  const lease = {
     metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
     spec: lockSpec(attempt.session.name, now),
-  });
+  };
+  const outcome = await api.create(lease, { queueSignal });
   if (outcome.kind !== 'done') return { failure: outcome, changes };
   view.wrote(outcome.body, changes);
   return { attempt, version: versionOf(outcome.body), how: 'created' };
@@ -78,10 +100,26 @@ export function join(
   attempt: Attempt,
   { uid, queue }: LockRecord,
   seen: bigint,
+  queueSignal?: AbortSignal,
 ): Promise<LeaseOutcome> {
-  return target.context.api.patch(target.name.lease, {
+  const { context, name, view } = target;
+  const patch = {
     metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
+  };
+  const response = context.api.patch(name.lease, patch, { queueSignal });
+  return unlessObserved(view, context.deps.clock, response, () => {
+    const lease = view.state()?.lease;
+    return lease && hasEntry(lease, attempt.id) ? observedAs(lease) : undefined;
   });
+}
+
+/**
+ * Whether the Lease has an annotation for this attempt. An annotation that cannot be parsed counts too, because it
+ * blocks the lock until it is removed.
+ */
+export function hasEntry(lease: Lease | undefined, id: string): boolean {
+  const annotations = lease?.metadata.annotations ?? {};
+  return HOLDER_PREFIX + id in annotations || QUEUE_PREFIX + id in annotations;
 }
 
 /** @param position - the number of waiters ahead */

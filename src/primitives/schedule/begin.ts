@@ -1,4 +1,3 @@
-import { unlessAborted } from '../../util/abort.ts';
 import type { PendingRun } from '../../protocol/pending-run.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import {
@@ -62,7 +61,7 @@ export async function tryStartRun(
   }
   const delay = pendingRun.notBefore - clock.now();
   if (delay > 0) return { kind: 'too-soon', delay };
-  const session = await unlessAborted(context.sessions.current(), signal);
+  const session = await context.sessions.current(signal);
   // Check again that the run is due, because the requests above may have been slow.
   if (!session || !isDue(target, pendingRun)) return AGAIN;
   const begun = await writeRunStart(target, record, session, pendingRun, signal);

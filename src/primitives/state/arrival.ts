@@ -1,4 +1,4 @@
-import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
+import { linked, reasonOf } from '../../util/abort.ts';
 import { formatEntry } from '../../protocol/entry.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { microTime } from '../../protocol/lease.ts';
@@ -61,7 +61,8 @@ export class Arrival {
   /** @returns false if the session was lost before this party arrived; the caller must then try again */
   async #attempt(): Promise<boolean> {
     const { signal } = this.#deadline;
-    const session = await rejectOnAbort(this.#context.sessions.current(), signal);
+    const session = await this.#context.sessions.current(signal);
+    if (!session) throw reasonOf(signal);
     const attempt = session.newAttempt(this.#cell.name.lease);
     const { id } = attempt;
     const onLost = (): void => {

@@ -7,10 +7,10 @@ import { randomHex, type LeaseName } from '../../protocol/lease-name.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { change } from '../../kube/lease/compare-and-swap.ts';
+import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, type LeaseOutcome } from '../../kube/outcome.ts';
-import { unlessNotFound } from '../../kube/status-error.ts';
+import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { RetryPolicy, recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
@@ -71,7 +71,7 @@ export class StateCell<State, Operation, Result> {
   /** True while a write may still take effect although its caller has already failed with `UNKNOWN_OUTCOME`. */
   #hasUnknown = false;
   /** The `read()` calls that are waiting until the outcome of an unconfirmed write is known. */
-  readonly #pendingReaders: (() => void)[] = [];
+  readonly #pendingReaders = new Set<() => void>();
 
   constructor(context: StateContext, name: LeaseName, kind: StateKind<State, Operation, Result>) {
     this.name = name;
@@ -143,10 +143,9 @@ export class StateCell<State, Operation, Result> {
    */
   async read(signal: AbortSignal): Promise<StateSnapshot<State>> {
     if (this.#hasUnknown && !signal.aborted) {
-      await rejectOnAbort(
-        new Promise<void>((resolve) => this.#pendingReaders.push(resolve)),
-        signal,
-      );
+      const { promise, resolve }: PromiseWithResolvers<void> = Promise.withResolvers();
+      this.#pendingReaders.add(resolve);
+      await rejectOnAbort(promise, signal).finally(() => this.#pendingReaders.delete(resolve));
     }
     return this.#readNow(signal);
   }
@@ -275,6 +274,8 @@ export class StateCell<State, Operation, Result> {
 
   #giveUp(pending: PendingOperation<Operation, Result>, reason: Error): void {
     if (!pending.isSent) {
+      const index = this.#waiting.indexOf(pending);
+      if (index !== -1) this.#waiting.splice(index, 1);
       pending.reject(reason);
       return;
     }
@@ -309,7 +310,7 @@ export class StateCell<State, Operation, Result> {
 
   #clearUnknown(): void {
     this.#hasUnknown = false;
-    for (const notify of this.#pendingReaders.splice(0)) notify();
+    for (const notify of this.#pendingReaders) notify();
   }
 
   /** Resolves when all callers have their results, and no write of the batch can take effect later. */
@@ -317,7 +318,16 @@ export class StateCell<State, Operation, Result> {
     const view = this.#view;
     const { signal } = this.#closing;
     const retryPolicy = new RetryPolicy(this.#context, this.name.lease);
-    const options = { view, clock: this.#context.deps.clock, backoff: retryPolicy, signal };
+    const backoff: Backoff = {
+      onFailure: (failure, action) => {
+        // All callers have given up, so a retry would only outlast them.
+        if (batch.isOver && this.#waiting.length === 0) throw errorOf(failure, action);
+        return retryPolicy.onFailure(failure, action);
+      },
+      onConflict: () => retryPolicy.onConflict(),
+      reset: () => retryPolicy.reset(),
+    };
+    const options = { view, clock: this.#context.deps.clock, backoff, signal };
     const over = { result: true };
     // If other processes write too, read first: that is cheaper than a conflict followed by a read.
     let isReadFirst = this.#isShared && !this.#hasJustRead && !view.synced;

@@ -32,6 +32,30 @@ test('a connection is kept after a conflict, but a hedged request opens a new on
   expect(await transport.request({ ...GET, isHedge: true })).toMatchObject({ kind: 'done' });
 });
 
+test('a renewal never waits for a connection, however many others have no response', async () => {
+  const server = createServer(({ url = '' }, response) => {
+    if (url.startsWith('/session')) response.end('{}');
+  });
+  const transport = transportTo(await listen(server));
+  const renewal = { method: 'PUT', lane: 'heartbeats', body: {} } as const;
+  for (let term = 0; term < 300; term += 1)
+    void transport.request({ ...renewal, path: '/term', deadline: 120_000 });
+  expect(await transport.request({ ...renewal, path: '/session', deadline: 60_000 })).toMatchObject(
+    { kind: 'done' },
+  );
+});
+
+test('queueSignal cancels the requests that wait for a connection, and no others', async () => {
+  const transport = transportTo(await listen(createServer((_, response) => response.end('{}'))));
+  const caller = new AbortController();
+  const sending = Array.from({ length: 17 }, () =>
+    transport.request({ ...GET, queueSignal: caller.signal }),
+  );
+  caller.abort();
+  const outcomes = await Promise.all(sending);
+  expect(outcomes.filter(({ kind }) => kind !== 'done')).toMatchObject([{ sent: false }]);
+});
+
 test('a 429 is returned at once to a caller that retries by itself', async () => {
   const { transport } = await failingFirstConnection(429);
   const request = { ...GET, deadline: 3_600_000, isRetriedByCaller: true };

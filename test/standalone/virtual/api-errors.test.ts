@@ -178,7 +178,8 @@ describe('an API error', () => {
     stop();
     const faults = [FORBIDDEN, UNAUTHORIZED, UNAVAILABLE];
     let requests = 0;
-    const stopAll = world.inject(({ process }) => {
+    const stopAll = world.inject(({ process, name }) => {
+      if (name !== 'x') return undefined;
       requests += 1;
       return process === 'a' ? faults[requests % faults.length] : undefined;
     });

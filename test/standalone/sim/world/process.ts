@@ -1,3 +1,4 @@
+import { CircuitBreaker } from '../../../../src/kube/transport/circuit-breaker.ts';
 import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts';
 import type { Random } from '../../../../src/util/clock.ts';
 import type { OwnerReference } from '../../../../src/protocol/lease.ts';
@@ -73,6 +74,7 @@ export class VirtualProcess {
   readonly name: string;
   readonly host: VirtualHost;
   readonly requests: ProcessRequests;
+  readonly breaker: CircuitBreaker;
   readonly api: LeaseApi;
   readonly sessions: Sessions;
   /** The sessions that the process uses as a client of lock servers. */
@@ -112,7 +114,8 @@ export class VirtualProcess {
     this.host.skew = options.skew ?? 0;
     this.host.stallHook = () => world.hesitation?.() ?? 0;
     this.requests = options.connect?.(this.host) ?? new SimulatedRequests(world, this.host, name);
-    this.api = leaseApi(this.requests, 'default', options.requestTimeout ?? DEADLINE_MS);
+    this.breaker = new CircuitBreaker(this.requests, { clock: this.host, random }, 'default');
+    this.api = leaseApi(this.breaker, 'default', options.requestTimeout ?? DEADLINE_MS);
     const observe = (event: LeaseholdEvent): void => {
       this.#observe(event);
       options.onEvent?.(event);
@@ -288,6 +291,7 @@ export class VirtualProcess {
     await Promise.all(all.map((one) => one.close()));
     this.deaths.close();
     await Promise.all([this.sessions.close(this.works.finished()), this.#clientSessions.close()]);
+    this.breaker.stop();
   }
 
   crash(): void {
@@ -440,9 +444,9 @@ class RegisteredSessions extends Sessions {
     this.#began = began;
   }
 
-  override async current(): Promise<Session> {
-    const session = await super.current();
-    this.#began(session);
+  override async current(...args: Parameters<Sessions['current']>): Promise<Session | undefined> {
+    const session = await super.current(...args);
+    if (session) this.#began(session);
     return session;
   }
 }

@@ -72,13 +72,13 @@ export const doubt: Rules = {
     rule: 'Only a GET is repeated automatically',
     without: 'The second CREATE gets a definite response, but the first one may still arrive.',
     file: 'src/primitives/lock/writes.ts',
-    find: 'const outcome = await api.create({',
+    find: 'const outcome = await api.create(',
     replace: `
       const createTwice = async (lock) => {
         const first = await api.create(lock);
         return first.kind === 'unknown' ? api.create(lock) : first;
       };
-      const outcome = await createTwice({
+      const outcome = await createTwice(
     `,
     shownBy: { scenario: 'doubt', seeds: [61, 160] },
   },

@@ -1,5 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 import { busyLocks } from './busy-locks.ts';
+import { outages } from './outages.ts';
 import { death } from './death.ts';
 import { doubt } from './doubt.ts';
 import { elections } from './elections.ts';
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   sessions,
   locks,
   busyLocks,
+  outages,
   modes,
   death,
   supervisor,

@@ -1,0 +1,173 @@
+import { LEASE_API_VERSION } from '../../protocol/lease.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
+import { inBackground, pause, type Clock, type Random } from '../../util/clock.ts';
+import type { WatchStream } from '../informer/watch-stream.ts';
+import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
+import { ConnectionMonitor } from './connection-monitor.ts';
+import type { KubeRequest, Requests } from './transport.ts';
+
+/** The probe reads this Lease, which need not exist. Unlike `/version`, that also needs etcd. */
+export const PROBE_LEASE = 'leasehold-probe';
+const PROBE_BACKOFF = { initialMs: 1_000, maxMs: 2_000, jitter: [0.6, 1] } as const;
+const PROBE_TIMEOUT_MS = 10_000;
+/** Limits the probes while single requests keep failing on a server that responds. */
+const MIN_PROBE_INTERVAL_MS = 500;
+/** A request waits this long for the circuit to close. That includes a probe, so no request fails by old knowledge. */
+const MAX_WAIT_MS = 3_000;
+
+/**
+ * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol.md.
+ *
+ *     closed --since the last response, a write and a probe have failed or are overdue--> open
+ *     open --any response--> closed
+ *
+ * While the circuit is open, only the lane `heartbeats` is sent. Other requests wait unsent, so their callers have
+ * nothing to clean up. The probe differs from the write in verb and Lease, so errors for only one of them stop nothing.
+ */
+export class CircuitBreaker implements Requests {
+  readonly #requests: Requests;
+  readonly #monitor: ConnectionMonitor;
+  readonly #clock: Clock;
+  readonly #backoff: ExponentialBackoff;
+  readonly #probePath: string;
+  /** Each function ends the wait of one request. */
+  readonly #waiting = new Set<() => void>();
+  #hasWriteFailed = false;
+  #probeFailure: Unknown | undefined;
+  #probing: AbortController | undefined;
+  #probedAt = -Infinity;
+  #isStopped = false;
+
+  constructor(
+    requests: Requests,
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
+    namespace: string,
+  ) {
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#backoff = new ExponentialBackoff(PROBE_BACKOFF, random);
+    this.#probePath = `/apis/${LEASE_API_VERSION}/namespaces/${namespace}/leases/${PROBE_LEASE}`;
+    this.#monitor = new ConnectionMonitor(requests, clock, (request) => {
+      if (request.path === this.#probePath)
+        this.#probeFailure = noResponse(new Error('a probe is overdue'));
+      else this.#suspect(request);
+    });
+  }
+
+  outage(): Unknown | undefined {
+    return this.#hasWriteFailed ? this.#probeFailure : undefined;
+  }
+
+  async request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    const { signal, queueSignal = signal, deadline } = request;
+    if (request.lane !== 'heartbeats' && this.outage()) {
+      const since = this.#clock.now();
+      // Leave half of a short timeout to the request itself, or its outcome would often be unknown.
+      const outage = await this.#wait(
+        Math.min(MAX_WAIT_MS, (deadline ?? Infinity) / 2),
+        queueSignal,
+      );
+      if (outage) return { ...outage, sent: false };
+      if (deadline) request = { ...request, deadline: deadline - (this.#clock.now() - since) };
+    }
+    const outcome = await this.#monitor.request<T>(request);
+    if (outcome.kind !== 'unknown') this.reset();
+    else if (!signal?.aborted && outcome.status !== 200) this.#suspect(request);
+    return outcome;
+  }
+
+  /** The outcome does not count as a response, because the API server opens watches from its cache, even without etcd. */
+  async openWatch(
+    ...[path, query, deadline, signal]: Parameters<Requests['openWatch']>
+  ): Promise<Outcome<WatchStream>> {
+    const outage = this.outage() && (await this.#wait(deadline, signal));
+    if (outage) return noResponse(outage.error, false);
+    return this.#monitor.openWatch(path, query, deadline, signal);
+  }
+
+  /** Closes the circuit, and sends the waiting requests. */
+  reset(): void {
+    this.#hasWriteFailed = false;
+    this.#probeFailure = undefined;
+    for (const end of this.#waiting) end();
+  }
+
+  /** Stops probing, and fails the waiting and the overdue requests. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#probing?.abort();
+    this.#monitor.stop();
+    for (const end of this.#waiting) end();
+  }
+
+  close(): void {
+    this.stop();
+    this.#requests.close();
+  }
+
+  /** Waits for the circuit to close. Resolves with the cause if it is still open. */
+  #wait(timeoutMs: number, signal: AbortSignal | undefined): Promise<Unknown | undefined> {
+    if (signal?.aborted || this.#isStopped) return Promise.resolve(this.outage());
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel();
+        signal?.removeEventListener('abort', end);
+        this.#waiting.delete(end);
+        resolve(this.outage());
+      };
+      const cancel = this.#clock.schedule(timeoutMs, end);
+      signal?.addEventListener('abort', end);
+      this.#waiting.add(end);
+      this.#startProbing();
+    });
+  }
+
+  #suspect({ method }: Pick<KubeRequest, 'method'>): void {
+    if (method !== 'GET') this.#hasWriteFailed = true;
+    if (!this.outage()) this.#startProbing();
+  }
+
+  #startProbing(): void {
+    if (this.#probing || this.#isStopped) return;
+    const probing = (this.#probing = new AbortController());
+    void inBackground(this.#clock, () => this.#probeUntilResponse(probing));
+  }
+
+  /**
+   * The first probe reuses an idle connection, and later ones open new connections while it stays in flight. That
+   * shows the {@link ConnectionMonitor} whether only the old connections are dead.
+   */
+  async #probeUntilResponse(probing: AbortController): Promise<void> {
+    const { signal } = probing;
+    const delay = this.#probedAt + MIN_PROBE_INTERVAL_MS - this.#clock.now();
+    if (delay > 0) await pause(this.#clock, delay, signal);
+    for (let isHedge = false; !signal.aborted; isHedge = true) {
+      void this.#probe(probing, isHedge);
+      await pause(this.#clock, this.#backoff.next(), signal);
+      if (this.#waiting.size === 0 && !this.#monitor.hasOverdue) probing.abort();
+    }
+    this.#probing = undefined;
+  }
+
+  async #probe(probing: AbortController, isHedge: boolean): Promise<void> {
+    const { signal } = probing;
+    this.#probedAt = this.#clock.now();
+    const outcome = await this.#monitor.request({
+      method: 'GET',
+      path: this.#probePath,
+      lane: 'heartbeats',
+      deadline: PROBE_TIMEOUT_MS,
+      isRetriedByCaller: true,
+      isHedge,
+      signal,
+    });
+    if (signal.aborted) return;
+    if (outcome.kind === 'unknown') {
+      this.#probeFailure = outcome;
+      return;
+    }
+    probing.abort();
+    this.#backoff.reset();
+    this.reset();
+  }
+}

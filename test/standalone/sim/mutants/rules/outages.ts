@@ -1,0 +1,73 @@
+import type { Rules } from '../mutant.ts';
+
+const shownBy = { test: 'test/standalone/virtual/busy-outage.test.ts' };
+const BREAKER = 'src/kube/transport/circuit-breaker.ts';
+const MONITOR = 'src/kube/transport/connection-monitor.ts';
+
+export const outages: Rules = {
+  'open-circuit-sends': {
+    rule: 'Other requests wait unsent',
+    without:
+      'Each failed call leaves a write in doubt, and retries its cleanup until the outage ends.',
+    file: BREAKER,
+    find: "request.lane !== 'heartbeats' && this.outage()",
+    replace: 'false',
+    shownBy,
+  },
+  'outage-is-unknown': {
+    rule: 'Each client has one circuit breaker, which knows whether the API server responds',
+    without: 'A try hangs on a silent connection, and a timeout has no cause.',
+    file: 'src/kube/lease/lease-api.ts',
+    find: 'requests.outage?.()',
+    replace: 'undefined',
+    shownBy,
+  },
+  'failed-reads-open-circuit': {
+    rule: 'The circuit opens if both a write and a probe have failed',
+    without: 'Errors of reads stop all writes.',
+    file: BREAKER,
+    find: 'this.#hasWriteFailed ? this.#probeFailure : undefined',
+    replace: 'this.#probeFailure',
+    shownBy,
+  },
+  'dead-watches-stay': {
+    rule: 'reopens its watches',
+    without: 'After a failover, a waiter learns of its grant only at its next poll.',
+    file: MONITOR,
+    find: 'for (const breakWatch of [...this.#watches]) breakWatch();',
+    replace: '',
+    shownBy,
+  },
+  'dead-requests-stay': {
+    rule: 'gives up each older request',
+    without: 'After a failover, a release waits on a dead connection.',
+    file: MONITOR,
+    find: 'if (!request.isRetriedByCaller) abort.abort();',
+    replace: '',
+    shownBy,
+  },
+  'slow-is-dead': {
+    rule: 'three times the latency of the slowest renewal',
+    without: 'All clients of an overloaded API server reopen their watches again and again.',
+    file: MONITOR,
+    find: 'const LATENCY_FACTOR = 3;',
+    replace: 'const LATENCY_FACTOR = 0;',
+    shownBy,
+  },
+  'observed-outcome-ignored': {
+    rule: 'a client goes on as soon as the Lease shows the outcome',
+    without: 'A lost response idles the lock for up to 35 s.',
+    file: 'src/kube/lease/unless-observed.ts',
+    find: 'if (outcome !== undefined) resolve(outcome);',
+    replace: '',
+    shownBy,
+  },
+  'taken-without-evidence': {
+    rule: 'A try reports the lock as taken only if',
+    without: 'During an outage, a second try reports a free lock as taken.',
+    file: 'src/primitives/lock/cohort.ts',
+    find: 'await this.#blockedTries.isTaken(signal)',
+    replace: 'true',
+    shownBy,
+  },
+};

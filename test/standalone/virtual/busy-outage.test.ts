@@ -1,0 +1,229 @@
+import { describe, expect, it } from 'vitest';
+import { requestTimeout } from '../../../src/kube/lease/lease-api.ts';
+import { pause } from '../../../src/util/clock.ts';
+import { READS, type Fault } from '../sim/world/network.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
+import { FAILS, MINUTE, on, outcomeOf, rejection } from './world/helpers.ts';
+import { World } from './world/world.ts';
+
+const LONG_TTL = { ttl: 300, requestTimeout: requestTimeout(5 * MINUTE) };
+const UNAVAILABLE: Fault = { kind: 'proxy', status: 503 };
+const OUTAGES: [string, Fault][] = [
+  ['503s', UNAVAILABLE],
+  ['refused connections', { kind: 'unsent' }],
+  ['silence', { kind: 'lose-request' }],
+];
+
+/** Two processes with a TTL of 5 minutes. Process `a` holds the lock `long`. */
+async function start() {
+  const world = new World();
+  const [a, b] = [world.process('a', LONG_TTL), world.process('b', LONG_TTL)];
+  const held = await world.time.settled(a.acquire('long'));
+  return { world, time: world.time, a, b, held };
+}
+
+function afterASecond({ host }: VirtualProcess): AbortSignal {
+  const timeout = new AbortController();
+  void pause(host, 1_000).then(() => timeout.abort());
+  return timeout.signal;
+}
+
+const CALLS: Record<string, (process: VirtualProcess, name: string) => Promise<unknown>> = {
+  acquire: (process, name) => process.lock(name).acquire({ timeout: 1_000 }),
+  tryAcquire: (process, name) => process.lock(name).tryAcquire(),
+  semaphore: ({ locks }, name) => locks.semaphore(name, 2).acquire({ timeout: 1_000 }),
+  counter: ({ shared }, name) => shared.counter(name).add(1, { timeout: 1_000 }),
+  group: (process, name) => process.groups.group(name).join({ signal: afterASecond(process) }),
+  election: (process, name) => process.election(name).acquire({ signal: afterASecond(process) }),
+};
+
+describe.each(OUTAGES)('during an outage with %s', (_, fault) => {
+  it.each(Object.entries(CALLS))(
+    'failed calls of %s send nothing and leave nothing',
+    async (_, call) => {
+      const { world, time, a, held } = await start();
+      const heal = world.injectEach(on('a'), fault);
+      const callFor = async (seconds: number): Promise<void> => {
+        for (let count = 0; count < 10 * seconds; count += 1) {
+          call(a, `x-${String(Math.round(time.now))}`).catch(() => undefined);
+          await time.advance(100);
+        }
+      };
+      await callFor(25);
+      const [sent, timers] = [world.requests.length, a.host.timers];
+      await callFor(20);
+      expect(world.requests.length - sent).toBeLessThan(2 * 20);
+      expect(a.host.timers).toBeLessThan(timers + 20);
+
+      await time.advance(4_000);
+      heal();
+      expect((await world.timed(call(a, 'soon').catch(() => a.acquire('next')))).took).toBeLessThan(
+        3_000,
+      );
+      expect(held.valid).toBe(true);
+    },
+  );
+
+  it.each(['a', 'b'] as const)(
+    'each try of %s fails with the cause, whatever else wants the lock',
+    async (name) => {
+      const { world, time, a, held } = await start();
+      const process = world[name];
+      world.injectEach(() => true, fault);
+      process.acquire('wanted').catch(() => undefined);
+      void held.release();
+      const locks = [...['x', 'x', 'wanted'].map((lock) => process.lock(lock)), a.lock('long')];
+      for (let round = 0; round < 2; round += 1) {
+        const { value, took } = await world.timed(
+          Promise.all(locks.map((lock) => outcomeOf(lock.tryAcquire()))),
+        );
+        expect(value).toEqual(locks.map(() => 'API_UNREACHABLE'));
+        expect(took).toBeLessThan(5_100);
+        await time.advance(15_000);
+      }
+    },
+  );
+
+  it('a release reports that it gets no response', async () => {
+    const { world, time, a, held } = await start();
+    const term = await time.settled(a.lead(a.election('leader', { ttl: '5m' })));
+    world.injectEach(on('a'), fault);
+    void held.release();
+    void term.resign();
+    await time.advance(8_000);
+    const errors = a.eventsOf('api-trouble').map(({ error }) => error);
+    expect(errors).toContainEqual(expect.stringContaining('cannot release lock long'));
+    expect(errors).toContainEqual(expect.stringContaining('cannot release election leader'));
+  });
+});
+
+it('a call that times out unsent has the cause of the outage', async () => {
+  const { world, time, a } = await start();
+  world.injectEach(on('a'), UNAVAILABLE);
+  await time.advance(MINUTE);
+  const error = await time.settled(rejection(a.acquire('x', { timeout: 1_000 })));
+  expect(error).toMatchObject({ code: 'TIMEOUT', cause: { code: 'API_UNREACHABLE' } });
+  expect(String(error)).toContain('503');
+  expect(world.requests.filter(({ name }) => name === 'x')).toEqual([]);
+});
+
+it('a try of several locks fails without waiting for the release of the first', async () => {
+  const { world, a } = await start();
+  world.injectEach((request) => !on('a', 'create', 'x')(request), UNAVAILABLE);
+  const { value, took } = await world.timed(outcomeOf(a.locks.lockAll(['x', 'y']).tryAcquire()));
+  expect(value).toBe('API_UNREACHABLE');
+  expect(took).toBeLessThan(5_500);
+});
+
+it('concurrent tries share the evidence that a lock is taken', async () => {
+  const { world, time, b } = await start();
+  for (let round = 0; round < 2; round += 1) {
+    const tries = Array.from({ length: 50 }, () => b.lock('long').tryAcquire());
+    expect(new Set(await time.settled(Promise.all(tries)))).toEqual(new Set([undefined]));
+  }
+  expect(world.requests.filter(on('b', undefined, 'long'))).toHaveLength(4);
+});
+
+it.each([
+  ['one Lease', on('a', undefined, 'broken')],
+  ['reads', on('a', 'get')],
+  ['deletions', on('a', 'remove')],
+])('errors of %s do not delay other calls', async (_, matches) => {
+  const { world, time, a } = await start();
+  const broken = await time.settled(a.acquire('broken'));
+  world.injectEach(matches, FAILS);
+  void broken.release();
+  a.shared
+    .counter('count')
+    .add(1)
+    .catch(() => undefined);
+  for (const name of 'uvwxyz') {
+    await time.advance(2_300);
+    expect((await world.timed(a.acquire(name))).took).toBeLessThan(50);
+  }
+});
+
+describe('with a TTL of 5 minutes', () => {
+  const LOST: Fault = { kind: 'lose-answer' };
+
+  it('a lost response to a CREATE or a release costs a second', async () => {
+    const { world, a } = await start();
+    world.injectEach(({ verb, name }) => name === 'x' && !READS.has(verb), LOST);
+    const acquired = await world.timed(a.acquire('x'));
+    expect(acquired.took).toBeLessThan(1_100);
+    expect((await world.timed(acquired.value.release())).took).toBeLessThan(1_100);
+  });
+
+  it.each(['patch'] as const)('a lost response to a %s does not hide a grant', async (verb) => {
+    const { world, time, b, held } = await start();
+    world.injectEach(on('b', verb, 'long'), LOST);
+    const next = b.acquire('long');
+    await time.advance(14_000);
+    void held.release();
+    expect((await world.timed(next)).took).toBeLessThan(100);
+  });
+
+  it('a lost response does not hide the win of an election', async () => {
+    const { world, a } = await start();
+    world.injectEach(on('a', 'create', 'leader'), LOST);
+    expect((await world.timed(a.lead(a.election('leader', { ttl: '5m' })))).took).toBeLessThan(
+      1_200,
+    );
+  });
+
+  it('a lost release is repeated as early as with the default TTL', async () => {
+    const { world, time, held } = await start();
+    const heal = world.injectEach(on('a', 'remove'), { kind: 'lose-request' });
+    const released = held.release();
+    await time.advance(100);
+    heal();
+    expect((await world.timed(released)).took).toBeLessThan(7_600);
+  });
+
+  it('writes that suddenly take 20 s still acquire and release a lock', async () => {
+    const { world, time, a, held } = await start();
+    world.injectEach(({ verb }) => !READS.has(verb), {
+      kind: 'slow',
+      there: 20_000,
+      back: 1,
+      isDropped: true,
+    });
+    const [tried] = await time.settled(
+      Promise.all([a.lock('x').tryAcquire(), held.release()]),
+      20_500,
+    );
+    expect(tried?.valid).toBe(true);
+    expect(world.store.peek('long')).toBeUndefined();
+  });
+
+  it('a handover takes under 3 s after a failover has left dead connections', async () => {
+    const { world, time, a, b, held } = await start();
+    const next = b.acquire('long');
+    await time.advance(2_000);
+    for (const { name, requests } of [a, b]) {
+      for (const watch of requests.watches) watch.silence();
+      const heal = world.injectEach((request) => request.process === name && !request.isHedge, {
+        kind: 'lose-request',
+      });
+      Object.assign(requests, { dropConnections: heal });
+    }
+    // The waiter has polled by then, but the holder has sent nothing.
+    await time.advance(13_000);
+    void held.release();
+    expect((await world.timed(next)).took).toBeLessThan(3_000);
+  });
+
+  it('writes of varying latency do not look like dead connections', async () => {
+    const { world, time, a } = await start();
+    await time.settled(a.lead(a.election('leader', { ttl: '5m' })));
+    const latencies = [1_500, 4_000, 10, 2_500, 10];
+    let count = 0;
+    world.inject(({ verb }) =>
+      READS.has(verb)
+        ? undefined
+        : { kind: 'slow', there: latencies[count++ % latencies.length] ?? 0, back: 1 },
+    );
+    await time.advance(5_000);
+    expect((await world.sentWithin(MINUTE)).filter(on('a', 'watch'))).toEqual([]);
+  });
+});
