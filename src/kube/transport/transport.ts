@@ -57,6 +57,11 @@ const DEFAULT_DEADLINE_MS = 10_000;
  * (lane) named `requests`.
  */
 const MIN_REMAINING_MS = 1_000;
+/**
+ * For this long after `dropConnections()`, all idle connections count as new. Hundreds of hedged renewals can then
+ * share a few, instead of each waiting for a TLS handshake.
+ */
+const NEW_CONNECTIONS_MS = 3_000;
 
 /**
  * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never retries a
@@ -73,6 +78,7 @@ export class Transport implements Requests {
   readonly #semaphores: Record<Lane, RequestSemaphore>;
   readonly #endpoint: Endpoint;
   readonly #watches: WatchConnections;
+  #droppedAt = -Infinity;
 
   /** @param limit - an upper bound on the timeout of every request, in milliseconds */
   constructor(access: ClusterAccess, clock: Clock, limit?: number, metadata?: CommonMetadata) {
@@ -135,6 +141,7 @@ export class Transport implements Requests {
   }
 
   dropConnections(): void {
+    this.#droppedAt = this.#clock.now();
     this.#watches.dropShared();
     this.#sockets.dropAllIdle();
   }
@@ -189,7 +196,8 @@ export class Transport implements Requests {
     if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
     const { promise, resolve } = Promise.withResolvers<HttpResponse | Unknown>();
     const lane = request.lane ?? 'requests';
-    if (request.isHedge) this.#sockets.dropIdle(lane);
+    if (request.isHedge && since > this.#droppedAt + NEW_CONNECTIONS_MS)
+      this.#sockets.dropIdle(lane);
     let cancel: Cancel;
     try {
       cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);

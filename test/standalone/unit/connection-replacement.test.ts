@@ -1,6 +1,7 @@
 import http, { createServer, type RequestOptions } from 'node:http';
 import type { Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../../src/kube/system-clock.ts';
 import { listen, transportTo } from './local-server.ts';
 
 const GET = { method: 'GET', path: '/x' } as const;
@@ -30,6 +31,20 @@ test('a connection is kept after a conflict, but a hedged request opens a new on
   await transport.request(GET);
   expect(connections()).toBe(1);
   expect(await transport.request({ ...GET, isHedge: true })).toMatchObject({ kind: 'done' });
+});
+
+test('hedged requests share a connection just after all were dropped', async () => {
+  const seen = new Set<Socket>();
+  const port = await listen(
+    createServer(({ socket }, response) =>
+      response.end(`{ "n": ${String(seen.add(socket).size)} }`),
+    ),
+  );
+  const transport = transportTo(port, {}, { ...systemClock(), now: () => 0 });
+  await transport.request(GET);
+  transport.dropConnections();
+  await transport.request({ ...GET, isHedge: true });
+  expect(await transport.request({ ...GET, isHedge: true })).toMatchObject({ body: { n: 2 } });
 });
 
 test('a renewal never waits for a connection, however many others have no response', async () => {
