@@ -126,7 +126,8 @@ export class Lock {
    * Takes the lock if it is free. Resolves with undefined if the lock is already held. If the holder seems dead, the
    * call waits up to one TTL to confirm the death. The call then also waits for the holder's `lockDelay`.
    *
-   * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`
+   * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`, within about
+   * 5 s if the API server does not respond
    */
   async tryAcquire(options: TryOptions = {}): Promise<Held | undefined> {
     return tryHold(this.#backend, options, this.#requestOf(options));
