@@ -2,12 +2,11 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
-import { Freshness } from '../../kube/lease/freshness.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import { LongQueue, MAX_EVENT_DELAY_MS, MAX_WAITERS, NEAR_FRONT_POSITION } from './long-queue.ts';
-import { WatchFilter } from './watch-filter.ts';
+import { LongQueue, MAX_WAITERS } from './long-queue.ts';
+import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
 import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './attempt-position.ts';
@@ -23,17 +22,6 @@ import {
   type CreateFailure,
 } from './writes.ts';
 
-/**
- * The maximum interval between a waiter's reads of the lock's Lease. The reads are a fallback for a stalled watch.
- * Without them, a waiter could miss its grant and block all other waiters.
- */
-const POLL_MS = 60_000;
-const POLL_FIRST_WAITER_MS = 12_000;
-const POLL_PER_POSITION_MS = 1_000;
-/**
- * After a CREATE conflicts, the waiter gives the watch this long to deliver the existing Lease. Then it sends a GET.
- */
-const REREAD_MS = 1_000;
 /**
  * A reader or a semaphore user first tries to add itself to the holders directly. After this many conflicts it joins
  * the queue instead, where one write can grant the lock to many waiters.
@@ -124,9 +112,8 @@ class Acquisition {
   readonly #wakeup = new Wakeup();
   readonly #monitor: WaitMonitor;
   readonly #longQueue: LongQueue;
-  readonly #filter: WatchFilter;
+  readonly #scheduler: WaitScheduler;
   readonly #retryPolicy: RetryPolicy;
-  readonly #freshness: Freshness;
   readonly #signal: AbortSignal;
   readonly #step: Step;
   readonly #createFailure: CreateFailure | undefined;
@@ -134,7 +121,6 @@ class Acquisition {
   #joinedUid: string | undefined;
   #firstSeenVersion: bigint | undefined;
   #enterConflicts = 0;
-  #readAt: number;
 
   constructor(
     target: LockTarget,
@@ -149,11 +135,9 @@ class Acquisition {
     this.#step = step;
     if (firstWrite && 'failure' in firstWrite) this.#createFailure = firstWrite;
     else this.#joinedUid = firstWrite?.uid;
-    this.#freshness = new Freshness(target.view, firstWrite?.changes);
-    this.#readAt = target.context.deps.clock.now();
+    this.#scheduler = new WaitScheduler(target, this.#wakeup, firstWrite?.changes);
     this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
     this.#longQueue = new LongQueue(target);
-    this.#filter = WatchFilter.of(target.view, target.context.deps.clock);
     const { lease } = target.name;
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
@@ -189,7 +173,7 @@ class Acquisition {
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
       this.#monitor.stop();
-      this.#filter.stopPolling();
+      this.#scheduler.stopPolling();
     }
   }
 
@@ -207,15 +191,14 @@ class Acquisition {
 
   async #round(): Promise<Grant | undefined> {
     const { view } = this.#target;
-    // Keep the filter of an earlier attempt, unless the state is unknown: a filtered watch might never report it.
-    if (!view.isFiltered || !view.known) view.startWatch();
-    if (!view.known || this.#freshness.isStale) return this.#untilFresh();
+    this.#scheduler.ensureWatch();
+    if (!view.known || this.#scheduler.isStale) return this.#untilFresh();
     const found = await this.#locate();
     if (!found) return undefined;
     this.#monitor.check(found);
     switch (found.kind) {
       case 'missing':
-        this.#filter.remove();
+        this.#scheduler.removeFilter();
         return this.#create();
       case 'holding':
         return { attempt: this.#attempt, version: found.version, how: 'granted' };
@@ -229,13 +212,11 @@ class Acquisition {
   /** Waits for the watch to deliver the current Lease. If the cached Lease is still stale after that, sends a GET. */
   async #untilFresh(): Promise<undefined> {
     const { view } = this.#target;
-    if (!this.#freshness.isStale) await this.#sleep(POLL_MS);
-    else if (!view.isFiltered) await this.#sleep(REREAD_MS);
+    await this.#scheduler.waitForWatch();
     const watchError = this.#retryPolicy.checkWatch(view);
     if (watchError) throw watchError;
-    if (!this.#freshness.isStale) return;
-    const read = await this.#freshness.read();
-    if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
+    const failure = await this.#scheduler.readIfStale();
+    if (failure) await this.#backOff(failure, 'read');
   }
 
   /**
@@ -263,7 +244,7 @@ class Acquisition {
     markIfInDoubt(this.#target, this.#attempt, 'create', failure);
     // A conflict means that the Lease exists, so the lock is held. Mark the cache as stale, unless the watch has
     // already delivered the Lease.
-    if (isConflict(failure)) this.#freshness.refused(changes);
+    if (isConflict(failure)) this.#scheduler.onConflict(changes);
     else await this.#backOff(failure, 'create');
   }
 
@@ -277,9 +258,7 @@ class Acquisition {
     const waiting = found.record.queue.length;
     if (waiting >= MAX_WAITERS) this.#longQueue.stayOut(waiting);
     if (this.#longQueue.rejoinInMs > 0 && waiting > 0) {
-      this.#filter.remove();
-      this.#target.view.pauseWatch(MAX_EVENT_DELAY_MS);
-      await this.#sleep(Math.min(this.#longQueue.rejoinInMs, POLL_MS));
+      await this.#scheduler.waitOutside(this.#longQueue.rejoinInMs);
       return undefined;
     }
     return this.#join(found.record);
@@ -334,19 +313,9 @@ class Acquisition {
 
   async #waitInQueue(found: AttemptPosition & { kind: 'waiting' }): Promise<undefined> {
     if (await this.#settleIfDue(found)) return;
-    this.#filter.update(found.record, found.index);
-    if (!this.#target.view.isFiltered) this.#longQueue.deferEvents(found.index);
-    const { clock } = this.#target.context.deps;
-    const poll = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + found.index * POLL_PER_POSITION_MS);
-    const untilPoll = Math.max(0, this.#readAt + poll - clock.now());
-    const until = clock.now() + this.#monitor.untilNextCheck(untilPoll);
-    // Keep sleeping through watch events that affect only other waiters. This avoids parsing the Lease for each event.
-    do await this.#sleep(until - clock.now());
-    while (clock.now() < until && found.index <= NEAR_FRONT_POSITION && !this.#needsCheck());
-    if (clock.now() >= this.#readAt + poll) {
-      await this.#target.view.read();
-      this.#readAt = clock.now();
-    }
+    await this.#scheduler.waitInQueue(found.record, found.index, this.#monitor.nextCheckInMs, () =>
+      this.#needsCheck(),
+    );
   }
 
   #needsCheck(): boolean {
@@ -379,9 +348,5 @@ class Acquisition {
       await this.#retryPolicy.waitOrWake(failure, action, this.#wakeup, this.#signal);
     if (failure.kind === 'unknown' && failure.sent)
       await this.#target.view.read({ queueSignal: this.#signal });
-  }
-
-  #sleep(delay: number): Promise<void> {
-    return this.#wakeup.sleep(this.#target.context.deps.clock, delay);
   }
 }

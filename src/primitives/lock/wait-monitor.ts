@@ -68,8 +68,8 @@ export class WaitMonitor {
   }
 
   /** Milliseconds until the record must be checked again, even without an event. */
-  untilNextCheck(maxMs: number): number {
-    return Math.min(maxMs, Math.max(0, this.#nextCheckAt - this.#now));
+  get nextCheckInMs(): number {
+    return Math.max(0, this.#nextCheckAt - this.#now);
   }
 
   check(found: AttemptPosition): void {

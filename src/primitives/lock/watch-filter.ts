@@ -3,10 +3,6 @@ import { expectedLabel, LABELED_WAITERS } from '../../protocol/front-labels.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import type { Clock } from '../../util/clock.ts';
 
-/** A waiter that receives no events reads the lock this often, because those ahead may die or never set its label. */
-const POLL_MS = 2_000;
-/** The filter is removed unless a poll shows within this time that the lock has changed hands. */
-const POLL_TIMEOUT_MS = 500;
 /**
  * The mean times per handover at which filtering starts and stops. On a slow lock, the polls would cost the API server
  * more than the events that the filter saves.
@@ -15,8 +11,9 @@ const FAST_HANDOVER_MS = 150;
 const SLOW_HANDOVER_MS = 400;
 /** With fewer waiters, the read before each join would cost more than the filter saves. */
 const MIN_WAITERS = 10;
-/** The mean is taken over this many handovers, or over `POLL_MS` if that is shorter. */
+/** The mean is taken over this many handovers, or over `SAMPLE_MS` if that is shorter. */
 const SAMPLE_HANDOVERS = 12;
+const SAMPLE_MS = 2_000;
 /** Each change of the filter opens a new watch, so a filter that was removed stays off for this long. */
 const COOLDOWN_MS = 5_000;
 
@@ -35,7 +32,6 @@ export class WatchFilter {
   #sampleStart: Progress | undefined;
   #handoverMs = Number.POSITIVE_INFINITY;
   #removedAt = Number.NEGATIVE_INFINITY;
-  #cancelPoll: (() => void) | undefined;
 
   /** Consecutive attempts share the filter, as they share the watch. */
   static of(view: LeaseView, clock: Clock): WatchFilter {
@@ -49,30 +45,29 @@ export class WatchFilter {
     this.#clock = clock;
   }
 
-  /** @param index - the waiter's queue position, from 0 */
-  update(record: LockRecord, index: number): void {
-    const before = this.#latest?.handovers;
+  /** The lock's count of handovers at the last update. */
+  get handovers(): number | undefined {
+    return this.#latest?.handovers;
+  }
+
+  /**
+   * Sets or removes the filter. Returns whether it is set; the caller must then poll.
+   *
+   * @param index - the waiter's queue position, from 0
+   */
+  update(record: LockRecord, index: number): boolean {
     this.#measure(record);
     const label = this.#isWorthwhile(record, index) ? expectedLabel(record, index) : undefined;
-    if (label === undefined) {
-      this.remove();
-      return;
-    }
-    this.#view.startWatch(label);
-    if (this.#latest?.handovers !== before || !this.#cancelPoll) this.#schedulePoll();
+    if (label === undefined) this.remove();
+    else this.#view.startWatch(label);
+    return label !== undefined;
   }
 
   /** Watches every change again. */
   remove(): void {
-    this.stopPolling();
     if (!this.#view.isFiltered) return;
     this.#removedAt = this.#clock.now();
     this.#view.startWatch();
-  }
-
-  stopPolling(): void {
-    this.#cancelPoll?.();
-    this.#cancelPoll = undefined;
   }
 
   #isWorthwhile({ queue }: LockRecord, index: number): boolean {
@@ -91,21 +86,8 @@ export class WatchFilter {
     // The count restarts if the Lease is created again.
     const handovers = Math.max(0, latest.handovers - this.#sampleStart.handovers);
     const elapsed = latest.at - this.#sampleStart.at;
-    if (handovers < SAMPLE_HANDOVERS && elapsed < POLL_MS) return;
+    if (handovers < SAMPLE_HANDOVERS && elapsed < SAMPLE_MS) return;
     this.#handoverMs = elapsed / handovers;
     this.#sampleStart = latest;
-  }
-
-  #schedulePoll(): void {
-    this.stopPolling();
-    this.#cancelPoll = this.#clock.schedule(POLL_MS, () => {
-      if (this.#view.synced) {
-        // The label is set, so the watch reports every change. But somebody may remove the label.
-        this.#schedulePoll();
-        return;
-      }
-      this.#cancelPoll = this.#clock.schedule(POLL_TIMEOUT_MS, () => this.remove());
-      void this.#view.read();
-    });
   }
 }

@@ -103,9 +103,9 @@ export const busyLocks: Rules = {
   'filter-without-poll': {
     rule: 'A waiter without its label reads the record every 2 s',
     without: 'The lock stays idle after a lost event.',
-    file: 'src/primitives/lock/watch-filter.ts',
-    find: 'const POLL_MS = 2_000;',
-    replace: 'const POLL_MS = 1e9;',
+    file: 'src/primitives/lock/wait-scheduler.ts',
+    find: 'const FILTERED_POLL_MS = 2_000;',
+    replace: 'const FILTERED_POLL_MS = 1e9;',
     shownBy: FRONT_LABELS,
   },
   'removed-label-is-deletion': {
@@ -120,8 +120,8 @@ export const busyLocks: Rules = {
     rule: 'It reads the record before it joins',
     without: 'A process overtakes those that joined while it received no events.',
     file: 'src/primitives/lock/acquisition.ts',
-    find: '!view.known || this.#freshness.isStale',
-    replace: '!view.known || (!view.isFiltered && this.#freshness.isStale)',
+    find: '!view.known || this.#scheduler.isStale',
+    replace: '!view.known || (!view.isFiltered && this.#scheduler.isStale)',
     shownBy: FRONT_LABELS,
   },
 };

@@ -82,7 +82,7 @@ export const locks: Rules = {
     rule: 'waits for an event, a death, or the next poll',
     without:
       'If a connection breaks silently, its watch delivers no events, and the waiter waits forever.',
-    file: 'src/primitives/lock/acquisition.ts',
+    file: 'src/primitives/lock/wait-scheduler.ts',
     find: 'const POLL_MS = 60_000;',
     replace: 'const POLL_MS = 1e12;',
     also: [

@@ -1,0 +1,171 @@
+import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import { isMissing, type Failure } from '../../kube/outcome.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { Wakeup } from '../../util/wakeup.ts';
+import type { LockTarget } from './context.ts';
+import { WatchFilter } from './watch-filter.ts';
+
+/**
+ * The maximum interval between a waiter's reads of the lock's Lease. The reads are a fallback for a stalled watch.
+ * Without them, a waiter could miss its grant and block all other waiters.
+ */
+const POLL_MS = 60_000;
+const POLL_FIRST_WAITER_MS = 12_000;
+const POLL_PER_POSITION_MS = 1_000;
+/** A waiter that receives no events reads the lock this often, because those ahead may die or never set its label. */
+const FILTERED_POLL_MS = 2_000;
+/** The filter is removed unless a poll shows within this time that the lock has changed hands. */
+const FILTERED_POLL_TIMEOUT_MS = 500;
+/** A waiter gives the watch this long to replace a stale Lease. Then it sends a GET. */
+const REREAD_MS = 1_000;
+/** The longest time for which a waiter far back in the queue defers processing watch events. */
+const MAX_EVENT_DELAY_MS = 200;
+/** The minimum time assumed for a handover, to estimate the remaining wait. */
+const MIN_HANDOFF_MS = 2;
+/** Waiters up to this queue position process every watch event immediately. */
+const NEAR_FRONT_POSITION = 2;
+
+/**
+ * Decides when one waiter wakes, and when it reads the lock's Lease again. It reads
+ *
+ * - if the cached Lease is too old to act on, and the watch does not replace it;
+ * - every 2 s, while a front label filters out its events;
+ * - every 12 to 60 s, in case the watch has stalled unnoticed.
+ *
+ * A watch that is known to lag is the concern of the `LeaseView`, for waiters as for all its other users.
+ */
+export class WaitScheduler {
+  readonly #view: LeaseView;
+  readonly #clock: Clock;
+  readonly #wakeup: Wakeup;
+  readonly #filter: WatchFilter;
+  /** `view.changes` when the attempt started. Undefined once the cached Lease is known to be newer. */
+  #changesAtStart: number | undefined;
+  /** `view.changes` when the last conflicting write was sent. */
+  #changesAtConflict: number | undefined;
+  #polledAt: number;
+  #cancelFilteredPoll: (() => void) | undefined;
+  #lastAdvance: { index: number; at: number; handoff: number } | undefined;
+
+  constructor({ view, context }: LockTarget, wakeup: Wakeup, changesAtStart = view.changes) {
+    this.#view = view;
+    this.#clock = context.deps.clock;
+    this.#wakeup = wakeup;
+    this.#filter = WatchFilter.of(view, this.#clock);
+    this.#changesAtStart = changesAtStart;
+    this.#polledAt = this.#clock.now();
+  }
+
+  /** Keeps the filter of an earlier attempt, unless the state is unknown: a filtered watch might never report it. */
+  ensureWatch(): void {
+    if (!this.#view.isFiltered || !this.#view.known) this.#view.startWatch();
+  }
+
+  removeFilter(): void {
+    this.stopPolling();
+    this.#filter.remove();
+  }
+
+  stopPolling(): void {
+    this.#cancelFilteredPoll?.();
+    this.#cancelFilteredPoll = undefined;
+  }
+
+  /**
+   * Whether the cached Lease may be older than the attempt, or than its last conflict. With such a Lease, the waiter
+   * could overtake processes that joined the queue earlier.
+   */
+  get isStale(): boolean {
+    const { known, synced, changes } = this.#view;
+    if (changes === this.#changesAtConflict) return true;
+    if (known && (synced || changes !== this.#changesAtStart)) this.#changesAtStart = undefined;
+    return known && this.#changesAtStart !== undefined;
+  }
+
+  /** @param changes - `view.changes` when the write was sent */
+  onConflict(changes: number): void {
+    this.#changesAtConflict = changes;
+  }
+
+  /** Gives the watch time to deliver a Lease that is unknown or stale. */
+  async waitForWatch(): Promise<void> {
+    if (!this.isStale) await this.#sleep(POLL_MS);
+    else if (!this.#view.isFiltered) await this.#sleep(REREAD_MS);
+  }
+
+  async readIfStale(): Promise<Failure | undefined> {
+    if (!this.isStale) return undefined;
+    const read = await this.#view.read();
+    if (read.kind !== 'done' && !isMissing(read)) return read;
+    this.#changesAtStart = this.#changesAtConflict = undefined;
+    return undefined;
+  }
+
+  /** Sleeps until the next change or poll, for at most `maxMs`. `index` is the queue position, from 0. */
+  async waitInQueue(
+    record: LockRecord,
+    index: number,
+    maxMs: number,
+    needsCheck: () => boolean,
+  ): Promise<void> {
+    this.#updateFilter(record, index);
+    if (!this.#view.isFiltered) this.#deferEvents(index);
+    const clock = this.#clock;
+    const interval = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + index * POLL_PER_POSITION_MS);
+    const pollAt = this.#polledAt + interval;
+    const until = Math.min(pollAt, clock.now() + maxMs);
+    // Keep sleeping through watch events that affect only other waiters. This avoids parsing the Lease for each event.
+    do await this.#sleep(until - clock.now());
+    while (clock.now() < until && index <= NEAR_FRONT_POSITION && !needsCheck());
+    if (clock.now() < pollAt) return;
+    await this.#view.read();
+    this.#polledAt = clock.now();
+  }
+
+  /** Like {@link waitInQueue}, for a waiter that may not join the queue yet. */
+  async waitOutside(maxMs: number): Promise<void> {
+    this.removeFilter();
+    this.#view.pauseWatch(MAX_EVENT_DELAY_MS);
+    await this.#sleep(Math.min(maxMs, POLL_MS));
+  }
+
+  #updateFilter(record: LockRecord, index: number): void {
+    const { handovers } = this.#filter;
+    if (!this.#filter.update(record, index)) this.stopPolling();
+    else if (this.#filter.handovers !== handovers || !this.#cancelFilteredPoll) {
+      this.#scheduleFilteredPoll();
+    }
+  }
+
+  #scheduleFilteredPoll(): void {
+    this.stopPolling();
+    this.#cancelFilteredPoll = this.#clock.schedule(FILTERED_POLL_MS, () => {
+      if (this.#view.synced) {
+        // The label is set, so the watch reports every change. But somebody may remove the label.
+        this.#scheduleFilteredPoll();
+        return;
+      }
+      this.#cancelFilteredPoll = this.#clock.schedule(FILTERED_POLL_TIMEOUT_MS, () =>
+        this.removeFilter(),
+      );
+      void this.#view.read();
+    });
+  }
+
+  /** Defers watch events for part of the estimated time until this waiter's turn. */
+  #deferEvents(index: number): void {
+    const now = this.#clock.now();
+    const last = this.#lastAdvance;
+    let handoff = last?.handoff ?? MIN_HANDOFF_MS;
+    if (last && last.index > index) handoff = (now - last.at) / (last.index - index);
+    if (last?.index !== index) this.#lastAdvance = { index, at: now, handoff };
+    if (index <= NEAR_FRONT_POSITION) return;
+    const turn = (index - NEAR_FRONT_POSITION) * Math.max(MIN_HANDOFF_MS, handoff) * 0.6;
+    this.#view.pauseWatch(Math.min(MAX_EVENT_DELAY_MS, turn));
+  }
+
+  #sleep(delay: number): Promise<void> {
+    return this.#wakeup.sleep(this.#clock, delay);
+  }
+}
