@@ -28,6 +28,7 @@ import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 import { withTiming } from '../../protocol/renewal-timing.ts';
+import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
 import { MAX_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 
 /**
@@ -65,6 +66,7 @@ export class Campaign {
   readonly #view: LeaseView;
   readonly #retryPolicy: RetryPolicy;
   readonly #wakeup = new Wakeup();
+  #isTerminatingReported = false;
   #pollAt: number;
   #hasPolled = false;
   /** The send time of each write whose outcome is unknown, keyed by its `acquireTime`. */
@@ -185,6 +187,7 @@ export class Campaign {
   }
 
   async #take(lease: Lease | undefined): Promise<WonLease | undefined> {
+    if (lease && isTerminating(lease)) return this.#waitForDeletion(lease);
     const sentAt = this.#now;
     const outcome = await this.#send(lease, sentAt);
     if (outcome.kind === 'done') return { lease: outcome.body, sentAt };
@@ -198,6 +201,17 @@ export class Campaign {
     if (outcome.kind === 'refused' && principal.learn(outcome.message)) return undefined;
     await this.#backOff(outcome);
     return undefined;
+  }
+
+  async #waitForDeletion(lease: Lease): Promise<undefined> {
+    const { deps, name } = this.#candidate.context;
+    if (!this.#isTerminatingReported) {
+      this.#isTerminatingReported = true;
+      const error = `cannot lead election ${name.original}: ${terminatingText(lease)}`;
+      deps.observe({ type: 'api-trouble', lease: name.lease, error });
+    }
+    await this.#sleepUntil(this.#pollAt);
+    await this.#pollIfDue();
   }
 
   async #send(lease: Lease | undefined, sentAt: number): Promise<LeaseOutcome> {
