@@ -24,6 +24,13 @@ export function mayPass(error: unknown): error is LeaseholdError {
   return isLeaseholdError(error) && passing.has(error);
 }
 
+/** Returns an error for which {@link mayPass} is true. */
+export function passingError(message: string): LeaseholdError {
+  const error = new LeaseholdError('API_ERROR', message);
+  passing.add(error);
+  return error;
+}
+
 /**
  * Converts a failed request into a `LeaseholdError`.
  *

@@ -34,6 +34,7 @@ export function handoverPatch(
   const tested = new Set([...changed, PERMITS_ANNOTATION, RELEASE_PREFIX + holder.id]);
   return [
     test('/metadata/uid', record.uid),
+    test('/metadata/deletionTimestamp', undefined),
     test('/metadata/labels', metadata.labels),
     // Every other settlement changes the spec.
     test('/spec', spec),

@@ -3,6 +3,7 @@ import { parseEntry, type Entry } from './entry.ts';
 import { foreignLease } from './foreign-lease.ts';
 import { PERMITS_ANNOTATION, ROLE_LABEL, versionOf, type Lease } from './lease.ts';
 import { parseResizing, type PermitsOverride } from './permits.ts';
+import { isTerminating } from './terminating.ts';
 
 export const HOLDER_PREFIX = 'holder.leasehold.dev/';
 export const QUEUE_PREFIX = 'queue.leasehold.dev/';
@@ -33,6 +34,8 @@ export interface LockRecord {
   readonly resized: PermitsOverride | undefined;
   /** Set if another controller has added a finalizer. Such a record is emptied, and never deleted. */
   readonly hasFinalizers?: true;
+  /** Set if the Lease is being deleted. Nothing is granted on such a record. */
+  readonly isTerminating?: true;
   /** The pending requests to release the lock. Maps the holder's attempt id to the reason for the request. */
   readonly releaseRequests: ReadonlyMap<string, string>;
 }
@@ -65,6 +68,7 @@ export function parseRecord(lease: Lease): LockRecord {
     unreadableQueue,
     resized: parseResizing(annotations[PERMITS_ANNOTATION] ?? ''),
     ...(lease.metadata.finalizers?.length ? { hasFinalizers: true } : {}),
+    ...(isTerminating(lease) ? { isTerminating: true } : {}),
     releaseRequests: new Map(requests),
   };
 }

@@ -35,7 +35,7 @@ export interface RecordUpdate {
 /**
  * Computes the next state of a lock. First removes the holders and waiters that are dead or leaving. Then grants the
  * lock to waiters in queue order, as long as their modes are compatible. If nobody is left, the result is to delete the
- * Lease. A Lease with a permits override or a malformed holder entry is kept.
+ * Lease. A Lease with a permits override or a malformed holder entry is kept. Nothing is granted on a terminating Lease.
  *
  * The function is pure, so the releasing holder, the waiters and the operator all compute the same state. Each of them
  * writes by compare-and-swap on `record.version`, so only one write succeeds.
@@ -65,7 +65,7 @@ export function settle(
   const granted: Entry[] = [];
   let waiting = 0;
   const held = new Set(record.holders.map((entry) => entry.id));
-  const blocked = record.unreadableHolders.length > 0;
+  const blocked = record.unreadableHolders.length > 0 || record.isTerminating;
   for (const entry of record.queue) {
     const isGranted = held.has(entry.id) && entry.version <= FORMAT_VERSION;
     if (isGranted || isRemoved(entry)) {

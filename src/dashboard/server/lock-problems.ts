@@ -24,6 +24,7 @@ const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
   'waiter-ended': 'not taken',
   unexplained: 'not taken',
   'lock-paused': 'paused',
+  'lock-terminating': 'blocked',
   'too-few-permits': 'no permits',
   'held-long': 'held long',
   'left-behind': 'left behind',

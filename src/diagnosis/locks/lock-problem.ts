@@ -9,6 +9,7 @@ export type LockProblemKind =
   | 'waiter-unreadable'
   | 'waiter-ended'
   | 'lock-paused'
+  | 'lock-terminating'
   | 'too-few-permits'
   | 'held-long'
   | 'left-behind'

@@ -24,7 +24,12 @@ export interface ObservedEntry extends Entry, ProcessRef {
 /** The facts about one lock. Times are in milliseconds since the epoch. */
 export interface ObservedLock extends Pick<
   LockRecord,
-  'unreadableHolders' | 'unreadableQueue' | 'resized' | 'hasFinalizers' | 'releaseRequests'
+  | 'unreadableHolders'
+  | 'unreadableQueue'
+  | 'resized'
+  | 'hasFinalizers'
+  | 'isTerminating'
+  | 'releaseRequests'
 > {
   readonly namespace: string;
   readonly name: string;

@@ -4,7 +4,7 @@ import { holderProblem } from './holder-problems.ts';
 import type { LockProblem } from './lock-problem.ts';
 import { mayBeAlive, type ObservedLock } from './observed-lock.ts';
 import { queueProblem } from './queue-problems.ts';
-import { leftBehind, unreadableHolder, unreadableWaiter } from './record-problems.ts';
+import { leftBehind, terminating, unreadableHolder, unreadableWaiter } from './record-problems.ts';
 import { maxStallMs } from './stall.ts';
 
 /**
@@ -13,6 +13,7 @@ import { maxStallMs } from './stall.ts';
  */
 export function diagnoseLock(lock: ObservedLock, now: number): LockProblem[] {
   const ofHolders = [
+    terminating(lock),
     unreadableHolder(lock),
     ...lock.holders.map((holder) => holderProblem(lock, holder, now)),
   ].filter((problem) => problem !== undefined);

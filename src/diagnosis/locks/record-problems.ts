@@ -25,6 +25,20 @@ export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
   };
 }
 
+export function terminating({ name, isTerminating }: ObservedLock): LockProblem | undefined {
+  if (!isTerminating) return undefined;
+  return {
+    kind: 'lock-terminating',
+    severity: 'warning',
+    cause: `lock ${name} is blocked: its Lease is being deleted, and waits for the removal of its finalizers`,
+    remedy: [
+      {
+        text: 'wait until the lock has no holder, and then have the finalizers removed from its Lease',
+      },
+    ],
+  };
+}
+
 export function unreadableWaiter(lock: ObservedLock): LockProblem | undefined {
   const [attempt] = lock.unreadableQueue;
   if (attempt === undefined) return undefined;

@@ -14,6 +14,8 @@ const OTHER_GATE_MS = 300_000;
 
 /** Finds the Pods that wait for something other than a holder. */
 export function waiterProblems(lock: PodLockState, now: number): PodLockProblem[] {
+  // The diagnosis of the lock reports a terminating Lease.
+  if (lock.record?.isTerminating) return [];
   const stalled = isLockPaused(lock.record?.resized)
     ? paused(lock)
     : (notGranted(lock, now) ?? notQueued(lock, now));

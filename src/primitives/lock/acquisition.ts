@@ -101,6 +101,7 @@ function abortedError(): LeaseholdError {
  * round starts from the new state.
  *
  * - The record is missing: create it with this attempt as the only holder.
+ * - The record is being deleted: wait until it is missing.
  * - This attempt is a holder: return the grant.
  * - This attempt is not in the record: join the queue.
  * - A holder is dead, or capacity is free: settle.
@@ -200,6 +201,9 @@ class Acquisition {
       case 'missing':
         this.#scheduler.removeFilter();
         return this.#create();
+      case 'terminating':
+        await this.#scheduler.waitOutside(0, this.#monitor.nextCheckInMs);
+        return undefined;
       case 'holding':
         return { attempt: this.#attempt, version: found.version, how: 'granted' };
       case 'absent':
@@ -258,7 +262,7 @@ class Acquisition {
     const waiting = found.record.queue.length;
     if (waiting >= MAX_WAITERS) this.#longQueue.stayOut(waiting);
     if (this.#longQueue.rejoinInMs > 0 && waiting > 0) {
-      await this.#scheduler.waitOutside(this.#longQueue.rejoinInMs);
+      await this.#scheduler.waitOutside(waiting, this.#longQueue.rejoinInMs);
       return undefined;
     }
     return this.#join(found.record);

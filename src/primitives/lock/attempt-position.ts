@@ -10,10 +10,11 @@ import type { Attempt, LockTarget } from './context.ts';
 
 /**
  * The position of an attempt in the cached Lease of a lock. `missing`: the Lease does not exist. `absent`: the Lease
- * does not list the attempt.
+ * does not list the attempt. `terminating`: the Lease is being deleted, so its entries do not count.
  */
 export type AttemptPosition =
   | { readonly kind: 'missing' }
+  | { readonly kind: 'terminating'; readonly record: LockRecord }
   | { readonly kind: 'holding'; readonly version: bigint }
   | { readonly kind: 'absent'; readonly record: LockRecord; readonly version: bigint }
   | {
@@ -32,6 +33,8 @@ export function locateAttempt(view: LeaseView, attempt: Attempt): AttemptPositio
   const lease = view.state()?.lease;
   if (!lease) return { kind: 'missing' };
   const record = parseRecord(lease);
+  // This check comes first, because older clients grant the lock on a terminating Lease.
+  if (record.isTerminating) return { kind: 'terminating', record };
   const version = view.version;
   const { id, session } = attempt;
   const holder = record.holders.find((entry) => entry.id === id);
@@ -63,6 +66,7 @@ export function mayAffectWaiter({ view, spec }: LockTarget, id: string): boolean
   // For a shared lock or a semaphore, any change may let this waiter become a holder, for example if an earlier waiter
   // leaves.
   if (!view.known || spec.mode !== 'exclusive') return true;
+  if (view.mentions('"deletionTimestamp":')) return true;
   if (view.mentions(`${HOLDER_PREFIX}${id}"`)) return true;
   return !view.mentions(`${QUEUE_PREFIX}${id}"`) || !view.mentions(`"${HOLDER_PREFIX}`);
 }

@@ -3,6 +3,7 @@ import type { Entry } from '../../protocol/entry.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
+import { terminatingText } from '../../protocol/terminating.ts';
 import type { LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
 
@@ -23,6 +24,7 @@ export function describeLocalHold({ acquiredAt, entry }: Hold): string {
 /** Describes who holds the lock and for how long, from cached state only. */
 export function heldBy(target: LockTarget): string | undefined {
   const record = recordIn(target.view.state()?.lease);
+  if (record?.isTerminating) return terminatingText(record.lease);
   return record && describeHolders(record, target);
 }
 
@@ -67,12 +69,27 @@ export class LongWaitReporter {
   readonly #attempt: string;
   readonly #since: number;
   #isReported = false;
+  #isTerminatingReported = false;
   readonly #reportedSilent = new Set<string>();
 
   constructor(target: LockTarget, attempt: string) {
     this.#target = target;
     this.#attempt = attempt;
     this.#since = target.context.deps.clock.now();
+  }
+
+  /** Reports at once that the Lease is being deleted, because no TTL limits that wait. */
+  reportTerminating({ lease }: LockRecord): void {
+    if (this.#isTerminatingReported) return;
+    this.#isTerminatingReported = true;
+    const { context, name } = this.#target;
+    context.deps.observe({
+      type: 'long-wait',
+      lock: name.original,
+      attempt: this.#attempt,
+      waitedMs: context.deps.clock.now() - this.#since,
+      why: terminatingText(lease),
+    });
   }
 
   check(record: LockRecord): number {

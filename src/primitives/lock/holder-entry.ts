@@ -3,6 +3,7 @@ import { isMissing } from '../../kube/outcome.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
+import { isTerminating } from '../../protocol/terminating.ts';
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
@@ -117,10 +118,17 @@ export class HolderEntry extends ProcessHold {
 
   /**
    * Whether more callers may use this entry. False after the entry has ended, or after somebody has asked this process
-   * to release the lock. Also false if the entry has no fencing tokens left.
+   * to release the lock. Also false if the entry has no fencing tokens left, or if the Lease is being deleted.
    */
   get isOpen(): boolean {
-    return this.valid && this.#turns < MAX_TURNS && !this.isReleaseRequested;
+    return (
+      this.valid && this.#turns < MAX_TURNS && !this.isReleaseRequested && !this.#isTerminating
+    );
+  }
+
+  get #isTerminating(): boolean {
+    const lease = this.#target.view.state()?.lease;
+    return lease !== undefined && isTerminating(lease);
   }
 
   /**

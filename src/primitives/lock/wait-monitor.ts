@@ -75,6 +75,7 @@ export class WaitMonitor {
   check(found: AttemptPosition): void {
     this.#changed = false;
     this.#nextCheckAt = Number.POSITIVE_INFINITY;
+    if (found.kind === 'terminating') this.#longWait.reportTerminating(found.record);
     if (found.kind !== 'absent' && found.kind !== 'waiting') return;
     this.#target.context.sessions.abandonStaleEntries([
       ...found.record.holders,

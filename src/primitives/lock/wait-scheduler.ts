@@ -111,6 +111,17 @@ export class WaitScheduler {
   ): Promise<void> {
     this.#updateFilter(record, index);
     if (!this.#view.isFiltered) this.#deferEvents(index);
+    await this.#sleepOrPoll(index, maxMs, needsCheck);
+  }
+
+  /** Like {@link waitInQueue}, for a waiter that may not join the queue yet. */
+  async waitOutside(waitersAhead: number, maxMs: number): Promise<void> {
+    this.removeFilter();
+    if (waitersAhead > 0) this.#view.pauseWatch(MAX_EVENT_DELAY_MS);
+    await this.#sleepOrPoll(waitersAhead, maxMs, () => true);
+  }
+
+  async #sleepOrPoll(index: number, maxMs: number, needsCheck: () => boolean): Promise<void> {
     const clock = this.#clock;
     const interval = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + index * POLL_PER_POSITION_MS);
     const pollAt = this.#polledAt + interval;
@@ -121,13 +132,6 @@ export class WaitScheduler {
     if (clock.now() < pollAt) return;
     await this.#view.read();
     this.#polledAt = clock.now();
-  }
-
-  /** Like {@link waitInQueue}, for a waiter that may not join the queue yet. */
-  async waitOutside(maxMs: number): Promise<void> {
-    this.removeFilter();
-    this.#view.pauseWatch(MAX_EVENT_DELAY_MS);
-    await this.#sleep(Math.min(maxMs, POLL_MS));
   }
 
   #updateFilter(record: LockRecord, index: number): void {

@@ -79,8 +79,7 @@ export function directGrant(
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
-  const isKept = record.hasFinalizers && !record.lease.metadata.deletionTimestamp;
-  if (target.spec.mode === 'exclusive' && !isKept) return undefined;
+  if (target.spec.mode === 'exclusive' && !record.hasFinalizers) return undefined;
   // Do not bypass a queue that has an unparsable entry, because the guard (admission policy) would deny the write.
   if (record.unreadableQueue.length > 0) return undefined;
   const { deaths, deps } = target.context;

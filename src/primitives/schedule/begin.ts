@@ -11,6 +11,8 @@ import { MARGIN } from '../../protocol/validity.ts';
 import { GRACE_MS } from './live-run.ts';
 import { readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
 import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
+import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
+import { passingError } from '../../kube/status-error.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 
@@ -37,7 +39,7 @@ const AGAIN: StartResult = { kind: 'again' };
  * session of an earlier run that has not ended.
  *
  * @param choose - picks the due run from the record, given the current time on the schedule's clock
- * @throws LeaseholdError if the API server rejects a request
+ * @throws LeaseholdError if the API server rejects a request, or if the Lease is being deleted
  */
 export async function tryStartRun(
   target: ScheduleTarget,
@@ -61,6 +63,9 @@ export async function tryStartRun(
   }
   const delay = pendingRun.notBefore - clock.now();
   if (delay > 0) return { kind: 'too-soon', delay };
+  if (isTerminating(record.lease)) {
+    throw passingError(`cannot run job ${target.name.original}: ${terminatingText(record.lease)}`);
+  }
   const session = await context.sessions.current(signal);
   // Check again that the run is due, because the requests above may have been slow.
   if (!session || !isDue(target, pendingRun)) return AGAIN;

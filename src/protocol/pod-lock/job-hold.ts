@@ -39,6 +39,7 @@ export function mayJoin(
   pod: WaitingPod,
 ): boolean {
   return (
+    !record.isTerminating &&
     isOfSameJob(sibling, pod) &&
     sibling.mode === pod.request.mode &&
     pod.otherGates.length === 0 &&

@@ -10,7 +10,7 @@ import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost, wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import type { RenewalObserver } from '../../../src/util/events.ts';
+import type { LeaseholdEvent, RenewalObserver } from '../../../src/util/events.ts';
 
 const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
@@ -38,6 +38,8 @@ export function seconds(wall: number): string {
  * clock.
  */
 export class OperatorWorld {
+  /** The events of all application processes. */
+  readonly events: LeaseholdEvent[] = [];
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;
   readonly #admin: DirectRequests;
@@ -87,7 +89,7 @@ export class OperatorWorld {
     };
     const leasehold = new Leasehold(
       requests,
-      { clock: host, random: Math.random, observe: () => undefined, onRenewal },
+      { clock: host, random: Math.random, observe: (event) => this.events.push(event), onRenewal },
       { namespace: NAMESPACE, identity: { name, owner, container, isUnverified }, ttl },
       () => undefined,
     );

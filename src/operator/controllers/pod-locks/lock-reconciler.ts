@@ -266,6 +266,8 @@ export class LockReconciler {
     // Otherwise anybody who can write a Lease in any namespace could ungate the Pod.
     if (pod.lockNamespace !== namespace) return;
     if (!pod.isGated) return ensureFinalizer(requests, pod);
+    // Older clients grant a lock whose Lease is being deleted.
+    if (record.isTerminating) return;
     // Older clients grant a paused lock, unless it is a semaphore. A Job must go on, or the lock never drains.
     if (isLockPaused(record.resized) && !podOfEntry(entry)?.hasJoined) return;
     if (this.#context.jobLocks && lacksJobToken(entry)) return;

@@ -4,6 +4,7 @@ import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { jobText, podText } from '../../../protocol/pod-lock/pod-text.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
+import { terminatingText } from '../../../protocol/terminating.ts';
 
 const MAX_NAMED_HOLDERS = 3;
 
@@ -16,7 +17,8 @@ export function lockText(
 }
 
 /** The clause that follows the name of a lock, and says who holds it. */
-export function holdersText({ holders, resized, lease }: LockRecord): string {
+export function holdersText({ holders, resized, lease, isTerminating }: LockRecord): string {
+  if (isTerminating) return `which is blocked: ${terminatingText(lease)}`;
   if (holders.length === 0) {
     return isLockPaused(resized)
       ? 'which was resized to 0 permits'

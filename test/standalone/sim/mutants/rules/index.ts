@@ -18,12 +18,14 @@ import { sessions } from './sessions.ts';
 import { sidecar } from './sidecar.ts';
 import { state } from './state.ts';
 import { supervisor } from './supervisor.ts';
+import { terminating } from './terminating.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   sessions,
   locks,
   busyLocks,
   outages,
+  terminating,
   modes,
   death,
   supervisor,
