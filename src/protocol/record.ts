@@ -101,3 +101,8 @@ function byQueueOrder(a: Entry, b: Entry): number {
 export function recordIn(lease: Lease | undefined): LockRecord | undefined {
   return lease && unlessThrown(() => parseRecord(lease));
 }
+
+/** Whether the Lease has a queue entry, even an unreadable one. */
+export function hasWaiters(lease: Lease | undefined): boolean {
+  return Object.keys(lease?.metadata.annotations ?? {}).some((key) => key.startsWith(QUEUE_PREFIX));
+}

@@ -96,12 +96,6 @@ export class LeaseView {
     return this.#watchFailure;
   }
 
-  /** Whether the JSON of the Lease contains `text`. This avoids parsing the last watch event. */
-  mentions(text: string): boolean {
-    if (this.#event) return this.#event.line.includes(text);
-    return this.#lease !== undefined && JSON.stringify(this.#lease).includes(text);
-  }
-
   /** Calls `listener` after each change, after each watch failure, and when a rejected watch is accepted again. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);

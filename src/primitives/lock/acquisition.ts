@@ -9,7 +9,7 @@ import { LongQueue, MAX_WAITERS } from './long-queue.ts';
 import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
-import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './attempt-position.ts';
+import { locateAttempt, type AttemptPosition } from './attempt-position.ts';
 import { release } from './release.ts';
 import {
   create,
@@ -317,14 +317,7 @@ class Acquisition {
 
   async #waitInQueue(found: AttemptPosition & { kind: 'waiting' }): Promise<undefined> {
     if (await this.#settleIfDue(found)) return;
-    await this.#scheduler.waitInQueue(found.record, found.index, this.#monitor.nextCheckInMs, () =>
-      this.#needsCheck(),
-    );
-  }
-
-  #needsCheck(): boolean {
-    if (this.#signal.aborted || !this.#attempt.session.valid) return true;
-    return this.#monitor.changed || mayAffectWaiter(this.#target, this.#attempt.id);
+    await this.#scheduler.waitInQueue(found.record, found.index, this.#monitor.nextCheckInMs);
   }
 
   async #settleIfDue(found: AttemptPosition & { kind: 'absent' | 'waiting' }): Promise<boolean> {

@@ -1,12 +1,7 @@
 import { LeaseholdError } from '../../util/errors.ts';
-import {
-  HOLDER_PREFIX,
-  QUEUE_PREFIX,
-  parseRecord,
-  type LockRecord,
-} from '../../protocol/record.ts';
+import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
-import type { Attempt, LockTarget } from './context.ts';
+import type { Attempt } from './context.ts';
 
 /**
  * The position of an attempt in the cached Lease of a lock. `missing`: the Lease does not exist. `absent`: the Lease
@@ -56,17 +51,4 @@ function checkReadable(record: LockRecord): void {
     'UNREADABLE_RECORD',
     `lock ${name} is blocked: its annotation ${HOLDER_PREFIX}${unreadable} cannot be read, so it is unknown whether that holder is alive; make sure that the holder has exited, then remove the annotation with: kubectl annotate lease ${name}${namespace ? ` -n ${namespace}` : ''} ${HOLDER_PREFIX}${unreadable}-`,
   );
-}
-
-/**
- * Whether the last watch event may affect this waiter. Searches the event's text instead of parsing it, because most
- * events of a busy lock affect only other waiters.
- */
-export function mayAffectWaiter({ view, spec }: LockTarget, id: string): boolean {
-  // For a shared lock or a semaphore, any change may let this waiter become a holder, for example if an earlier waiter
-  // leaves.
-  if (!view.known || spec.mode !== 'exclusive') return true;
-  if (view.mentions('"deletionTimestamp":')) return true;
-  if (view.mentions(`${HOLDER_PREFIX}${id}"`)) return true;
-  return !view.mentions(`${QUEUE_PREFIX}${id}"`) || !view.mentions(`"${HOLDER_PREFIX}`);
 }

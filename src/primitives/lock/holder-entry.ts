@@ -2,7 +2,7 @@ import { inBackground } from '../../util/clock.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
+import { hasWaiters, HOLDER_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
 import { isTerminating } from '../../protocol/terminating.ts';
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -193,15 +193,16 @@ export class HolderEntry extends ProcessHold {
   /** Whether other processes wait in the queue. Undefined if that cannot be known without a request. */
   get othersWait(): boolean | undefined {
     const { view } = this.#target;
-    if (!view.synced) return undefined;
-    return view.mentions(`"${QUEUE_PREFIX}`);
+    const state = view.synced ? view.state() : undefined;
+    return state && hasWaiters(state.lease);
   }
 
   /** Like {@link othersWait}, but accepts a cached record that is up to a second old. */
   get othersWaitedLately(): boolean | undefined {
     const { view } = this.#target;
     const isOld = !view.synced && this.clock.now() - this.#since >= WATCH_AFTER_MS;
-    return isOld || !view.known ? undefined : view.mentions(`"${QUEUE_PREFIX}`);
+    const state = isOld ? undefined : view.state();
+    return state && hasWaiters(state.lease);
   }
 
   async release(rejoin?: Rejoin): Promise<boolean> {
@@ -250,15 +251,17 @@ export class HolderEntry extends ProcessHold {
     const { view } = this.#target;
     // Without its front label, the holder would not notice a loss or a request to release.
     if (view.isFiltered && !view.synced) this.#watch();
-    if (this.#hasEnded() || !view.known) return;
-    if (view.mentions(`"${HOLDER_PREFIX}${this.id}":`)) {
+    // The state is unknown after an unreadable watch event, which does not prove that the entry was removed.
+    const state = view.state();
+    if (this.#hasEnded() || !state) return;
+    const annotations = state.lease?.metadata.annotations ?? {};
+    if (HOLDER_PREFIX + this.id in annotations) {
       this.#seenInVersion = view.version;
-      this.#checkReleaseRequest();
+      const reason = annotations[RELEASE_PREFIX + this.id];
+      if (reason !== undefined) this.onReleaseRequested(reason);
       this.#updateSupervisor();
       return;
     }
-    // If the watch event cannot be parsed, it does not prove that the entry was removed.
-    if (!view.state()) return;
     if (view.version >= this.#seenInVersion) this.#lose(REMOVED);
     else if (!this.#cancelVerify) void inBackground(this.clock, () => this.#verify());
   };
@@ -284,14 +287,6 @@ export class HolderEntry extends ProcessHold {
     // The entry still exists. Check the cache again, because the watch may have delivered another old version during
     // the GET.
     else this.#checkRecord();
-  }
-
-  #checkReleaseRequest(): void {
-    const { view } = this.#target;
-    if (this.isReleaseRequested || !view.mentions(`"${RELEASE_PREFIX}${this.id}":`)) return;
-    this.onReleaseRequested(
-      view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '',
-    );
   }
 
   /**

@@ -44,7 +44,6 @@ export class WaitMonitor {
    */
   readonly #challenges = new Map<string, { since: number; challenged?: number; wait: number }>();
   readonly #longWait: LongWaitReporter;
-  #changed = false;
   #dueSince: number | undefined;
   #nextCheckAt = Number.POSITIVE_INFINITY;
 
@@ -52,19 +51,11 @@ export class WaitMonitor {
     this.#target = target;
     this.#attempt = attempt;
     this.#longWait = new LongWaitReporter(target, attempt.id);
-    this.#followed = new FollowedSessions(target.context.deaths, target.name.original, () => {
-      this.#changed = true;
-      wake();
-    });
+    this.#followed = new FollowedSessions(target.context.deaths, target.name.original, wake);
   }
 
   stop(): void {
     this.#followed.stop();
-  }
-
-  /** Whether a session was found dead since the last check. */
-  get changed(): boolean {
-    return this.#changed;
   }
 
   /** Milliseconds until the record must be checked again, even without an event. */
@@ -73,7 +64,6 @@ export class WaitMonitor {
   }
 
   check(found: AttemptPosition): void {
-    this.#changed = false;
     this.#nextCheckAt = Number.POSITIVE_INFINITY;
     if (found.kind === 'terminating') this.#longWait.reportTerminating(found.record);
     if (found.kind !== 'absent' && found.kind !== 'waiting') return;

@@ -103,32 +103,24 @@ export class WaitScheduler {
   }
 
   /** Sleeps until the next change or poll, for at most `maxMs`. `index` is the queue position, from 0. */
-  async waitInQueue(
-    record: LockRecord,
-    index: number,
-    maxMs: number,
-    needsCheck: () => boolean,
-  ): Promise<void> {
+  async waitInQueue(record: LockRecord, index: number, maxMs: number): Promise<void> {
     this.#updateFilter(record, index);
     if (!this.#view.isFiltered) this.#deferEvents(index);
-    await this.#sleepOrPoll(index, maxMs, needsCheck);
+    await this.#sleepOrPoll(index, maxMs);
   }
 
   /** Like {@link waitInQueue}, for a waiter that may not join the queue yet. */
   async waitOutside(waitersAhead: number, maxMs: number): Promise<void> {
     this.removeFilter();
     if (waitersAhead > 0) this.#view.pauseWatch(MAX_EVENT_DELAY_MS);
-    await this.#sleepOrPoll(waitersAhead, maxMs, () => true);
+    await this.#sleepOrPoll(waitersAhead, maxMs);
   }
 
-  async #sleepOrPoll(index: number, maxMs: number, needsCheck: () => boolean): Promise<void> {
+  async #sleepOrPoll(index: number, maxMs: number): Promise<void> {
     const clock = this.#clock;
     const interval = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + index * POLL_PER_POSITION_MS);
     const pollAt = this.#polledAt + interval;
-    const until = Math.min(pollAt, clock.now() + maxMs);
-    // Keep sleeping through watch events that affect only other waiters. This avoids parsing the Lease for each event.
-    do await this.#sleep(until - clock.now());
-    while (clock.now() < until && index <= NEAR_FRONT_POSITION && !needsCheck());
+    await this.#sleep(Math.min(maxMs, pollAt - clock.now()));
     if (clock.now() < pollAt) return;
     await this.#view.read();
     this.#polledAt = clock.now();
@@ -157,7 +149,10 @@ export class WaitScheduler {
     });
   }
 
-  /** Defers watch events for part of the estimated time until this waiter's turn. */
+  /**
+   * Defers watch events for part of the estimated time until this waiter's turn, so that only the last one is
+   * parsed. That saves CPU time where front labels do not apply, as in a semaphore.
+   */
   #deferEvents(index: number): void {
     const now = this.#clock.now();
     const last = this.#lastAdvance;

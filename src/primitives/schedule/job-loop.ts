@@ -1,5 +1,6 @@
 import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
+import { unlessThrown } from '../../util/errors.ts';
 import {
   firstTry,
   MAX_START_DELAY_MS,
@@ -218,7 +219,12 @@ export class JobLoop {
     const { view, ticks, clock } = this.#target;
     const now = clock.now();
     const left = (ticks.next(now) ?? Infinity) - now;
-    const isOver = (): boolean => view.known && !view.mentions(id);
+    const isOver = (): boolean => {
+      const state = view.state();
+      const lease = state?.lease;
+      const run = lease && unlessThrown(() => parseSchedule(lease).run);
+      return state !== undefined && run?.id !== id;
+    };
     await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
   }
 

@@ -8,7 +8,7 @@ import type { RequestSemaphore } from '../../kube/transport/request-semaphore.ts
 import type { Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
-import { QUEUE_PREFIX, recordIn } from '../../protocol/record.ts';
+import { hasWaiters, recordIn } from '../../protocol/record.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
@@ -249,13 +249,13 @@ async function untilNextOwnerQueues(
     const over = new AbortController();
     const { signal: end, unlink } = linked([signal, over.signal]);
     view.subscribe(() => {
-      if (view.mentions(`"${QUEUE_PREFIX}`)) over.abort();
+      if (hasWaiters(view.state()?.lease)) over.abort();
     });
     view.startWatch();
     await pause(deps.clock, WATCH_SLICE_MS, end);
     view.stopWatch();
     unlink();
-    hasWaiter = view.mentions(`"${QUEUE_PREFIX}`);
+    hasWaiter = hasWaiters(view.state()?.lease);
     handovers.release();
   }
 }
