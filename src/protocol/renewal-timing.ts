@@ -1,7 +1,7 @@
 import { unlessThrown } from '../util/errors.ts';
 import { objectOf } from '../util/json-fields.ts';
 import { annotated, TIMING_ANNOTATION, type Lease } from './lease.ts';
-import { DEFAULT_TTL_SECONDS } from './validity.ts';
+import { DEFAULT_TTL_SECONDS, renewalInterval } from './validity.ts';
 
 /** How the holder of a session or term renews it. The `spec` of a Lease has only the TTL. */
 export interface RenewalTiming {
@@ -28,4 +28,17 @@ export function timingOf({ metadata, spec }: Lease): RenewalTiming | undefined {
   if (v !== 1 || acquireTime !== spec?.acquireTime) return undefined;
   if (typeof renewEveryMs !== 'number' || typeof validForMs !== 'number') return undefined;
   return { renewEveryMs, validForMs };
+}
+
+/**
+ * The time within which a live process renews a Lease, in milliseconds: its renewal interval, and 30 % of that for
+ * delays. The interval is at most a third of the TTL. A holder may state a shorter one, down to that of the default TTL.
+ */
+export function timeToRenew(lease: Lease, ttl: number): number {
+  const stated = timingOf(lease)?.renewEveryMs ?? Infinity;
+  const interval = Math.min(
+    ttl / 3,
+    Math.max(stated, renewalInterval(DEFAULT_TTL_SECONDS * 1_000)),
+  );
+  return 1.3 * interval;
 }

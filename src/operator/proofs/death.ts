@@ -6,8 +6,8 @@ import {
   renewedAtServer,
 } from '../../protocol/session-lease.ts';
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
-import { timingOf } from '../../protocol/renewal-timing.ts';
-import { DEFAULT_TTL_SECONDS, renewalInterval } from '../../protocol/validity.ts';
+import { timeToRenew } from '../../protocol/renewal-timing.ts';
+
 
 /** The termination of a container, as the kubelet reports it. */
 export interface ContainerEnd {
@@ -96,18 +96,6 @@ export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   return pod.containers.some((one) => !one.isInit && mayBeIn(one));
 }
 
-/**
- * The time within which a live process renews a Lease, in milliseconds: its renewal interval, and 30 % of that for
- * delays. The interval is at most a third of the TTL. A holder may state a shorter one, down to that of the default TTL.
- */
-export function timeToRenew(lease: Lease, ttl: number): number {
-  const stated = timingOf(lease)?.renewEveryMs ?? Infinity;
-  const interval = Math.min(
-    ttl / 3,
-    Math.max(stated, renewalInterval(DEFAULT_TTL_SECONDS * 1_000)),
-  );
-  return 1.3 * interval;
-}
 
 /** Whether a sidecar in this Pod may serve programs elsewhere, because it uses the host network or is alone. */
 export function mayServeOutside({ hostname, containers }: ObservedPod): boolean {

@@ -5,9 +5,10 @@ import {
   UNKNOWN_CONTAINER,
   type Lease,
 } from '../../protocol/lease.ts';
+import { timeToRenew } from '../../protocol/renewal-timing.ts';
 import { isSession, isSessionRevoked, renewedAtServer } from '../../protocol/session-lease.ts';
 import type { ObservedPod } from '../cache/observed-pod.ts';
-import { mayServeOutside, RESOLUTION_MS, timeToRenew } from './death.ts';
+import { mayServeOutside, RESOLUTION_MS } from './death.ts';
 
 /** The evidence that a process is dead: its Pod is terminating on a node that is out of service. */
 export interface NodeShutdown {

@@ -298,7 +298,7 @@ export const operator: Rules = {
   'stated-interval-is-assumed': {
     rule: 'The interval is the one in `leasehold.dev/timing`, at least 5 s, and otherwise a third of the TTL',
     without: 'A live process of an older version, which renews less often, counts as silent.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/renewal-timing.ts',
     find: 'timingOf(lease)?.renewEveryMs ?? Infinity',
     replace: 'renewalInterval(ttl)',
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
