@@ -57,6 +57,11 @@ export class DeathDetector {
     return this.#cachedSession(entry)?.timeSinceRenewal;
   }
 
+  /** See {@link WatchedSession.overdueInMs}. An abandoned attempt counts as overdue. */
+  overdueInMs(entry: Entry): number | undefined {
+    return this.isDead(entry) ? 0 : this.#cachedSession(entry)?.overdueInMs;
+  }
+
   follow(entry: Entry, lock: string, turn: number): () => void {
     return this.#sessionOf(entry, lock).follow(entry, turn);
   }

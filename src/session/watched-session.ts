@@ -12,6 +12,7 @@ import {
   renewedAtServer,
   abandonedAttempts,
 } from '../protocol/session-lease.ts';
+import { timeToRenew } from '../protocol/renewal-timing.ts';
 import { Observation } from '../util/observation.ts';
 import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
@@ -97,6 +98,15 @@ export class WatchedSession {
     const { since } = this.#observation;
     if (since === undefined || !this.#view.synced || this.#isDead()) return undefined;
     return this.#deps.clock.now() - since;
+  }
+
+  /** Milliseconds until a renewal is overdue; 0 if it is, or if the session is missing or dead. Undefined if unknown. */
+  get overdueInMs(): number | undefined {
+    if (this.#isDead()) return 0;
+    const silence = this.timeSinceRenewal;
+    if (silence === undefined) return undefined;
+    const lease = this.#view.state()?.lease;
+    return lease ? Math.max(0, Math.ceil(timeToRenew(lease, this.#ttl) - silence)) : 0;
   }
 
   /** The last observed heartbeat; `missing` if the session does not exist. Undefined before the first observation. */

@@ -8,7 +8,6 @@ import {
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
 import { timeToRenew } from '../../protocol/renewal-timing.ts';
 
-
 /** The termination of a container, as the kubelet reports it. */
 export interface ContainerEnd {
   readonly pod: string;
@@ -95,7 +94,6 @@ export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   if (named && !another) return mayBeIn(named);
   return pod.containers.some((one) => !one.isInit && mayBeIn(one));
 }
-
 
 /** Whether a sidecar in this Pod may serve programs elsewhere, because it uses the host network or is alone. */
 export function mayServeOutside({ hostname, containers }: ObservedPod): boolean {

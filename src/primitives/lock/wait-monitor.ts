@@ -1,21 +1,20 @@
 import { Observation } from '../../util/observation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle, type RecordChange } from '../../protocol/settle.ts';
+import { renewalInterval, validUntil } from '../../protocol/validity.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { LongWaitReporter } from './held-by.ts';
 import type { AttemptPosition } from './attempt-position.ts';
+import { observationDelays, OBSERVED_WAITERS, predecessors } from './observed-entries.ts';
 
-/** A waiter watches the sessions of the holders, and of this many waiters at the head of the queue. */
-const OBSERVED_WAITERS = 3;
-/**
- * A waiter starts to watch the holders' sessions only after the holders have been unchanged for this long. Frequent
- * holder changes show that no dead holder blocks the lock. The delay is a tenth of the TTL if that is shorter. Each
- * waiter ahead in the queue adds the same delay again, up to half the TTL in total.
- */
-const OBSERVE_AFTER_MS = 1_000;
+/** Observers revoke a session in queue order. Later ones share this rank, because all those ahead may be dead. */
+const MAX_REVOCATION_TURN = 8;
+/** The delay of the next check, while it is unknown whether the observed waiters are overdue. */
+const RECHECK_MS = 1_000;
 /**
  * When the lock can be granted, the first waiter writes the grant immediately. The other waiters are fallbacks, and
  * wait this long per queue position.
@@ -31,7 +30,7 @@ const MAX_CHALLENGE_TTLS = 64;
 type WaitingPosition = AttemptPosition & { kind: 'absent' | 'waiting' };
 
 /**
- * Monitors a lock for one waiter. Watches the sessions of the holders and of the first waiters, and decides when to
+ * Monitors a lock for one waiter. Watches the sessions of the holders and of nearby waiters, and decides when to
  * remove dead entries and grant the lock. Also asks live holders to confirm that they still hold the lock.
  */
 export class WaitMonitor {
@@ -116,31 +115,53 @@ export class WaitMonitor {
   }
 
   #follow(record: LockRecord, index: number): void {
-    const { deaths, sessions } = this.#target.context;
-    const shortest = Math.min(...[...record.holders, ...record.queue].map((entry) => entry.ttl));
-    const ttl = Number.isFinite(shortest) ? shortest * 1_000 : 0;
-    const delay = Math.min(OBSERVE_AFTER_MS, ttl / 10) * (1 + index);
+    const { sessions } = this.#target.context;
+    const { holdersMs, waitersMs } = observationDelays(record, index);
     const history = holderHistoryOf(this.#target.view);
-    const cappedDelay = Math.min(delay, ttl / 2);
-    const from = history.update(record, this.#now) + cappedDelay;
-    if (this.#now < from) this.#scheduleCheck(from);
+    const isStalled = this.#isDue(history.update(record, this.#now) + waitersMs);
     // Measure the delay for each holder separately. In a busy semaphore the set of holders keeps changing, so a common
     // timer would never expire. A dead holder would then never be watched.
-    const holders = record.holders.filter(
-      ({ id }) => this.#now >= history.sinceOf(id) + cappedDelay,
-    );
-    if (this.#now < from && holders.length === 0) {
+    const holders = record.holders.filter(({ id }) => this.#isDue(history.sinceOf(id) + holdersMs));
+    if (!isStalled && holders.length === 0) {
       this.#followed.keep([...record.holders, ...record.queue]);
       return;
     }
-    const anyDead = [...record.holders, ...record.queue].some(deaths.isDead);
-    const waiters = anyDead ? record.queue : record.queue.slice(0, OBSERVED_WAITERS);
-    const others = [...holders, ...(this.#now < from ? [] : waiters)].filter(
-      // Do not watch this process's active entries. Do watch entries that are left over from its ended attempts,
-      // because those entries must be proven dead before removal.
-      (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
+    // Do not watch this process's active entries. Do watch entries that are left over from its ended attempts,
+    // because those entries must be proven dead before removal.
+    const isOther = (entry: Entry): boolean =>
+      entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry);
+    const waiters = isStalled ? predecessors(record.queue, index).filter(isOther) : [];
+    const observed = [...holders.filter(isOther), ...this.#waitersToObserve(waiters)];
+    this.#followed.follow(observed, Math.min(index, MAX_REVOCATION_TURN));
+  }
+
+  /** Returns the nearest waiters, as a live one observes those before it. If none seems alive, returns all. */
+  #waitersToObserve(waiters: readonly Entry[]): readonly Entry[] {
+    const { deaths } = this.#target.context;
+    // A waiting Pod runs no code, so it observes nobody.
+    const nearest = waiters.filter((entry) => !podOfEntry(entry)).slice(0, OBSERVED_WAITERS);
+    if (nearest.length < OBSERVED_WAITERS || waiters.length === nearest.length) return waiters;
+    const overdueInMs = Math.max(
+      ...nearest.map((entry) => deaths.overdueInMs(entry) ?? RECHECK_MS),
     );
-    this.#followed.follow(others, index);
+    // In an outage all sessions are overdue, and further watches would only add to the load.
+    if (overdueInMs === 0 && !this.#isOwnRenewalLate()) return waiters;
+    this.#scheduleCheck(this.#now + (overdueInMs || RECHECK_MS));
+    return nearest;
+  }
+
+  #isOwnRenewalLate(): boolean {
+    const { session } = this.#attempt;
+    const ttl = session.ttl * 1_000;
+    const expectedSentAt = this.#now - renewalInterval(ttl) - session.latencyMs;
+    return session.validUntil < validUntil(expectedSentAt, ttl);
+  }
+
+  /** Whether the moment has come. If not, schedules a check for it. */
+  #isDue(moment: number): boolean {
+    if (this.#now >= moment) return true;
+    this.#scheduleCheck(moment);
+    return false;
   }
 
   /**

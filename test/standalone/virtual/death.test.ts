@@ -46,7 +46,7 @@ describe('a dead lock holder', () => {
     await time.settled(b.acquire('z'), 3_000);
   });
 
-  it('delays a live waiter by only about two TTLs, even with 20 dead waiters in the queue', async () => {
+  it('delays a live waiter by only about one TTL, even with 20 dead waiters in the queue', async () => {
     const { world, time } = new World();
     const dead = world.process('dead');
     await time.settled(dead.acquire('x'));
@@ -58,7 +58,7 @@ describe('a dead lock holder', () => {
     await time.advance(3_000);
     for (const process of [dead, ...waiters]) process.crash();
     const { value: held, took } = await world.timed(world.process('b').acquire('x'));
-    expect(took).toBeLessThan(2 * TTL + 15_000);
+    expect(took).toBeLessThan(TTL + 14_500);
     expect(held.valid).toBe(true);
   });
 
