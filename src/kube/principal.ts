@@ -46,6 +46,11 @@ export function guardRejectsLabels(message: string): boolean {
   return message.includes('leasehold-guard/role: ');
 }
 
+/** Whether the lock has reached the guard's limit for all its entries, as opposed to those of one principal. */
+export function guardReportsFull(message: string): boolean {
+  return /leasehold-guard\/full: .*\b128\b/.test(message);
+}
+
 export function isGuardDenial(message: string): boolean {
   return message.includes('leasehold-guard/');
 }

@@ -87,11 +87,18 @@ function entriesIn(annotations: Readonly<Record<string, string>>, prefix: string
   return { entries, unreadable };
 }
 
-function byId(a: Entry, b: Entry): number {
+type QueueKey = Pick<Entry, 'id' | 'seen'>;
+
+/** The position that a new waiter would have in the queue, from 0. */
+export function positionFor({ queue }: LockRecord, waiter: QueueKey): number {
+  return queue.filter((entry) => byQueueOrder(entry, waiter) < 0).length;
+}
+
+function byId(a: QueueKey, b: QueueKey): number {
   return a.id < b.id ? -1 : 1;
 }
 
-function byQueueOrder(a: Entry, b: Entry): number {
+function byQueueOrder(a: QueueKey, b: QueueKey): number {
   const left = a.seen ?? 0n;
   const right = b.seen ?? 0n;
   return left === right ? byId(a, b) : left < right ? -1 : 1;

@@ -1,11 +1,12 @@
 import { LeaseholdError } from '../../util/errors.ts';
-import { parseRecord, type LockRecord } from '../../protocol/record.ts';
+import { positionFor, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
+import { guardReportsFull } from '../../kube/principal.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import { LongQueue, MAX_WAITERS } from './long-queue.ts';
+import { FullQueue, MAX_WAITERS } from './full-queue.ts';
 import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
@@ -112,7 +113,7 @@ class Acquisition {
   readonly #attempt: Attempt;
   readonly #wakeup = new Wakeup();
   readonly #monitor: WaitMonitor;
-  readonly #longQueue: LongQueue;
+  readonly #fullQueue: FullQueue;
   readonly #scheduler: WaitScheduler;
   readonly #retryPolicy: RetryPolicy;
   readonly #signal: AbortSignal;
@@ -138,7 +139,7 @@ class Acquisition {
     else this.#joinedUid = firstWrite?.uid;
     this.#scheduler = new WaitScheduler(target, this.#wakeup, firstWrite?.changes);
     this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
-    this.#longQueue = new LongQueue(target);
+    this.#fullQueue = new FullQueue(target);
     const { lease } = target.name;
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
@@ -260,9 +261,14 @@ class Acquisition {
     if (await this.#settleIfDue(found)) return undefined;
     if (await this.#enter(found.record)) return undefined;
     const waiting = found.record.queue.length;
-    if (waiting >= MAX_WAITERS) this.#longQueue.stayOut(waiting);
-    if (this.#longQueue.rejoinInMs > 0 && waiting > 0) {
-      await this.#scheduler.waitOutside(waiting, this.#longQueue.rejoinInMs);
+    const position = positionFor(found.record, {
+      id: this.#attempt.id,
+      seen: this.#firstSeenVersion,
+    });
+    if (position >= MAX_WAITERS) this.#fullQueue.stayOut(waiting);
+    if (this.#fullQueue.rejoinInMs > 0 && waiting > 0) {
+      const maxMs = Math.min(this.#fullQueue.rejoinInMs, this.#monitor.nextCheckInMs);
+      await this.#scheduler.waitOutside(waiting, maxMs);
       return undefined;
     }
     return this.#join(found.record);
@@ -296,28 +302,40 @@ class Acquisition {
       this.#firstSeenVersion ?? 0n,
       this.#signal,
     );
+    // Concurrent joins can reach the guard's limit for a moment. If holders fill the record, the caller gets the error.
+    const isFull = outcome.kind === 'refused' && guardReportsFull(outcome.message);
+    if (isFull && record.holders.length < MAX_WAITERS) {
+      this.#fullQueue.stayOut(MAX_WAITERS);
+      await this.#scheduler.waitOutside(MAX_WAITERS, this.#fullQueue.rejoinInMs);
+      return;
+    }
     if (outcome.kind !== 'done') {
       markIfInDoubt(this.#target, this.#attempt, 'join', outcome);
       await this.#afterFailure(outcome, 'join the queue of');
       return;
     }
     this.#retryPolicy.reset();
+    this.#fullQueue.onJoined();
     view.wrote(outcome.body);
     const found = locateAttempt(view, this.#attempt);
     if (found.kind !== 'waiting') return;
     const { id: attempt } = this.#attempt;
     const position = found.index;
     context.deps.observe({ type: 'waiting', lock: name.original, attempt, position });
-    // Check the queue length again in the response, because other processes may have joined since the last read.
-    const waiting = parseRecord(outcome.body).queue.length;
-    if (waiting <= MAX_WAITERS) return;
-    this.#longQueue.stayOut(waiting);
-    await leaveQueue(this.#target, this.#attempt, found.record.uid);
   }
 
   async #waitInQueue(found: AttemptPosition & { kind: 'waiting' }): Promise<undefined> {
     if (await this.#settleIfDue(found)) return;
-    await this.#scheduler.waitInQueue(found.record, found.index, this.#monitor.nextCheckInMs);
+    const { record, index } = found;
+    // After a failure to leave, the delay is still running, and prevents a busy loop.
+    if (index >= MAX_WAITERS && this.#fullQueue.rejoinInMs === 0) {
+      // An attempt that a release has queued knows its `seen` only from its entry.
+      this.#firstSeenVersion ??= record.queue[index]?.seen;
+      this.#fullQueue.stayOut(record.queue.length);
+      await leaveQueue(this.#target, this.#attempt, record.uid);
+      return;
+    }
+    await this.#scheduler.waitInQueue(record, index, this.#monitor.nextCheckInMs);
   }
 
   async #settleIfDue(found: AttemptPosition & { kind: 'absent' | 'waiting' }): Promise<boolean> {

@@ -3,7 +3,7 @@ import type { LockRecord } from '../../protocol/record.ts';
 import { remainingQueue, type RecordUpdate } from '../../protocol/settle.ts';
 import type { Session } from '../../session/session.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { MAX_WAITERS } from './long-queue.ts';
+import { MAX_WAITERS } from './full-queue.ts';
 import { hasConflictingSpec } from './spec-conflict.ts';
 import { markIfInDoubt, queueAnnotation, writeSettlement } from './writes.ts';
 

@@ -1,6 +1,7 @@
 import type { Rules } from '../mutant.ts';
 
 const REJOIN = { test: 'test/standalone/virtual/rejoin.test.ts' };
+const FULL_QUEUE = { test: 'test/standalone/virtual/full-queue.test.ts' };
 const FRONT_LABELS = { test: 'test/standalone/virtual/front-labels.test.ts' };
 
 export const busyLocks: Rules = {
@@ -38,11 +39,35 @@ export const busyLocks: Rules = {
   },
   'rejoin-full-queue': {
     rule: 'unless the queue is full',
-    without: 'Processes outside a full queue never get in.',
+    without: 'A process outside a full queue finds no free slot, which an older client needs.',
     file: 'src/primitives/lock/rejoin.ts',
     find: 'record.queue.length >= MAX_WAITERS',
     replace: 'false',
     shownBy: REJOIN,
+  },
+  'full-queue-admits-nobody': {
+    rule: 'With fewer ahead, it joins even a full queue',
+    without: 'Processes that have just released the lock take every free slot.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'position >= MAX_WAITERS',
+    replace: 'waiting >= MAX_WAITERS',
+    shownBy: FULL_QUEUE,
+  },
+  'full-queue-grows': {
+    rule: 'A client with 64 entries ahead of it stays out or leaves',
+    without: 'The record grows with the number of processes.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'index >= MAX_WAITERS',
+    replace: 'false',
+    shownBy: FULL_QUEUE,
+  },
+  'full-queue-forgets-place': {
+    rule: 'keeps its `seen`',
+    without: 'A process outside a full queue is always the last.',
+    file: 'src/primitives/lock/acquisition.ts',
+    find: 'this.#firstSeenVersion ??= found.version',
+    replace: 'this.#firstSeenVersion = found.version',
+    shownBy: FULL_QUEUE,
   },
   'label-beyond-size-limit': {
     rule: "if its entry stays within the guard's 576 bytes",

@@ -1,12 +1,15 @@
 import type { LockTarget } from './context.ts';
 
-/** A process that finds more waiters than this leaves the queue and retries later. */
+/** A process with this many waiters ahead stays out of the queue, and retries later. */
 export const MAX_WAITERS = 64;
 /** The average delay before rejoining a full queue. It is multiplied by a random factor from 0.5 to 1.5. */
 const REJOIN_DELAY_MS = 15_000;
 
-/** Limits the length of a queue, because every write sends the whole queue to the watches of the waiters. */
-export class LongQueue {
+/**
+ * Keeps a waiter out of a full queue, because every write sends the whole queue to the watches of the waiters. Only its
+ * position counts. If the length counted, processes that have just released the lock would take every free slot.
+ */
+export class FullQueue {
   readonly #target: LockTarget;
   #rejoinAt = 0;
 
@@ -16,6 +19,10 @@ export class LongQueue {
 
   get rejoinInMs(): number {
     return Math.max(0, this.#rejoinAt - this.#target.context.deps.clock.now());
+  }
+
+  onJoined(): void {
+    this.#rejoinAt = 0;
   }
 
   stayOut(waiting: number): void {

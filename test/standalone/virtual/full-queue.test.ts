@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest';
+import { MAX_WAITERS } from '../../../src/primitives/lock/full-queue.ts';
+import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import { FAILS, FORBIDDEN, must, on } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
+
+const MAX_RETRY_MS = 22_600;
+
+/** Process `a` holds lock `x`. The entries that fill the queue need no processes, which keeps the tests fast. */
+async function fillable() {
+  const world = await locked();
+  const record = () => parseRecord(must(world.store.peek('x')));
+  const holder = must(record().holders[0]);
+  const text = must(record().lease.metadata.annotations?.[HOLDER_PREFIX + holder.id]);
+  return Object.assign(world, {
+    /** Replaces the other waiters. Clients never remove an entry of a newer version. */
+    fill: (count: number, seen: number) => {
+      const entries = Array.from({ length: MAX_WAITERS }, (_, index) => {
+        const entry = `${text.replace('v=1', 'v=2')} seen=${String(seen)}`;
+        return [`${QUEUE_PREFIX}0-${String(index)}`, index < count ? entry : null] as const;
+      });
+      world.store.editByHand('x', { annotations: Object.fromEntries(entries) });
+    },
+    positionOfB: () => record().queue.findIndex(({ session }) => session.startsWith('b-')),
+  });
+}
+
+it('a process enters a full queue ahead of those that came later', async () => {
+  const { world, time, b, held, fill, positionOfB } = await fillable();
+  fill(MAX_WAITERS, 1);
+  const waiting = b.acquire('x');
+  expect((await world.sentWithin(30_000)).filter(on('b', 'patch', 'x'))).toEqual([]);
+  fill(MAX_WAITERS, world.store.revision + 1);
+  await time.advance(MAX_RETRY_MS);
+  expect(positionOfB()).toBe(0);
+  await time.settled(held.release());
+  await time.settled(waiting, 1_000);
+});
+
+it('a waiter that earlier ones push out of the queue leaves, and keeps its place', async () => {
+  const { world, time, b, fill, positionOfB } = await fillable();
+  void b.acquire('x');
+  await time.advance(100);
+  const later = world.store.revision;
+  fill(MAX_WAITERS, 1);
+  await time.advance(1_000);
+  expect(positionOfB()).toBe(-1);
+  fill(MAX_WAITERS, later);
+  await time.advance(MAX_RETRY_MS);
+  expect(positionOfB()).toBe(0);
+});
+
+it('a waiter that fails to leave a full queue does not retry at once', async () => {
+  const { world, time, b, fill } = await fillable();
+  void b.acquire('x');
+  await time.advance(100);
+  world.injectEach(on('b', 'patch', 'x'), FAILS);
+  fill(MAX_WAITERS, 1);
+  expect((await world.sentWithin(7_000)).filter(on('b', 'patch', 'x'))).toHaveLength(1);
+});
+
+it('a process keeps waiting if concurrent joins reach the size limit of the guard', async () => {
+  const { world, time, b, fill, positionOfB } = await fillable();
+  fill(1, 1);
+  const message =
+    'denied request: leasehold-guard/full: a lock may have at most 128 holders, waiters and release requests in total';
+  world.injectOnce(on('b', 'patch', 'x'), { ...FORBIDDEN, message });
+  void b.acquire('x');
+  await time.advance(MAX_RETRY_MS);
+  expect(positionOfB()).toBe(1);
+});
