@@ -79,7 +79,7 @@ export class WatchFilter {
 
   #measure({ version, lease }: LockRecord): void {
     // Behind a filter, an unchanged cache does not show that the lock is unchanged.
-    if (version === this.#latest?.version) return;
+    if (version === this.#latest?.version && this.#view.isFiltered) return;
     const latest = { version, handovers: lease.spec?.leaseTransitions ?? 0, at: this.#clock.now() };
     this.#latest = latest;
     this.#sampleStart ??= latest;
