@@ -86,6 +86,22 @@ test("a lock with another controller's finalizer is released, and taken again by
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
+test('the guard accepts a release that grants nothing because the Lease is terminating', async () => {
+  const [a, b] = [await join(victim), await join(thief)];
+  const path = leasePath(guarded.namespace, 'terminating');
+  const lock = a.leasehold.lock('terminating');
+  const first = await lock.acquire();
+  const waiting = b.leasehold.lock('terminating').acquire();
+  await expect.poll(() => lock.status(), { timeout: 60_000 }).toMatchObject({ waiting: 1 });
+  await guarded.cluster.expect('PATCH', path, { metadata: { finalizers: ['example.com/backup'] } });
+  await guarded.cluster.expect('DELETE', path);
+  await first.release();
+  expect(await holders('terminating')).toEqual([]);
+  await guarded.cluster.expect('PATCH', path, { metadata: { finalizers: [] } });
+  expect((await waiting).fence).toBeGreaterThan(first.fence);
+  await Promise.all([a.leasehold.close(), b.leasehold.close()]);
+});
+
 test("the guard accepts the application's own labels and annotations, also when another Pod takes over", async () => {
   const withOwner = ({ kubeconfig, name }: Pod) =>
     client(guarded.cluster, guarded.namespace, {
