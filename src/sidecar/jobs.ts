@@ -1,6 +1,7 @@
 import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, textOf } from '../util/errors.ts';
 import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
+import { abortWhenFailing } from '../primitives/lock/pending-tries.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
@@ -66,15 +67,21 @@ export class Jobs {
 
   /** Starts a run with `tryRun()`. The run continues until the caller calls `release()` on the result. */
   async #start(job: ScheduledJob, signal: AbortSignal): Promise<Grant> {
-    const timeout = new AbortController();
-    const timeoutMs = Math.max(MIN_START_TIMEOUT_MS, this.#leasehold.ttlMs + START_MARGIN_MS);
-    const cancelTimeout = this.#leasehold.clock.schedule(timeoutMs, () => {
-      const message = `the sidecar could not find out within ${String(timeoutMs)} ms whether job ${job.name} is due: the API server may be unreachable`;
-      timeout.abort(new LeaseholdError('API_UNREACHABLE', message));
-    });
+    const { clock, ttlMs, breaker } = this.#leasehold;
+    const startedAt = clock.now();
+    const timeout = abortWhenFailing(
+      clock,
+      () => {
+        const waitedMs = Math.round(clock.now() - startedAt);
+        if (waitedMs < ttlMs + START_MARGIN_MS && !breaker.outage('GET')) return undefined;
+        const message = `the sidecar could not find out within ${String(waitedMs)} ms whether job ${job.name} is due: the API server may be unreachable`;
+        return new LeaseholdError('API_UNREACHABLE', message);
+      },
+      MIN_START_TIMEOUT_MS,
+    );
     const starting = linked([signal, timeout.signal]);
     const stopWaiting = (): void => {
-      cancelTimeout();
+      timeout.cancel();
       starting.unlink();
     };
     const started = Promise.withResolvers<LiveRun>();

@@ -18,11 +18,12 @@ const MAX_WAIT_MS = 3_000;
 /**
  * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol.md.
  *
- *     closed --since the last response, a write and a probe have failed or are overdue--> open
- *     open --any response--> closed
+ *     closed --a probe fails or is overdue--> open for reads
+ *     open for reads --a write has also failed or is overdue--> open
+ *     open, open for reads --any response--> closed
  *
  * While the circuit is open, only the lane `heartbeats` is sent. Other requests wait unsent, so their callers have
- * nothing to clean up. The probe differs from the write in verb and Lease, so errors for only one of them stop nothing.
+ * nothing to clean up. The probe differs from the write in verb and Lease, so errors for one of them stop no others.
  */
 export class CircuitBreaker implements Requests {
   readonly #requests: Requests;
@@ -54,18 +55,20 @@ export class CircuitBreaker implements Requests {
     });
   }
 
-  outage(): Unknown | undefined {
-    return this.#hasWriteFailed ? this.#probeFailure : undefined;
+  /** Returns the cause while the circuit is open for reads (`GET`), or by default for all requests. */
+  outage(method?: KubeRequest['method']): Unknown | undefined {
+    return method === 'GET' || this.#hasWriteFailed ? this.#probeFailure : undefined;
   }
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
-    const { signal, queueSignal = signal, deadline } = request;
-    if (request.lane !== 'heartbeats' && this.outage()) {
+    const { method, signal, queueSignal = signal, deadline } = request;
+    if (request.lane !== 'heartbeats' && this.outage(method)) {
       const since = this.#clock.now();
       // Leave half of a short timeout to the request itself, or its outcome would often be unknown.
       const outage = await this.#wait(
         Math.min(MAX_WAIT_MS, (deadline ?? Infinity) / 2),
         queueSignal,
+        method,
       );
       if (outage) return { ...outage, sent: false };
       if (deadline) request = { ...request, deadline: deadline - (this.#clock.now() - since) };
@@ -106,14 +109,18 @@ export class CircuitBreaker implements Requests {
   }
 
   /** Waits for the circuit to close. Resolves with the cause if it is still open. */
-  #wait(timeoutMs: number, signal: AbortSignal | undefined): Promise<Unknown | undefined> {
-    if (signal?.aborted || this.#isStopped) return Promise.resolve(this.outage());
+  #wait(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    method?: KubeRequest['method'],
+  ): Promise<Unknown | undefined> {
+    if (signal?.aborted || this.#isStopped) return Promise.resolve(this.outage(method));
     return new Promise((resolve) => {
       const end = (): void => {
         cancel();
         signal?.removeEventListener('abort', end);
         this.#waiting.delete(end);
-        resolve(this.outage());
+        resolve(this.outage(method));
       };
       const cancel = this.#clock.schedule(timeoutMs, end);
       signal?.addEventListener('abort', end);
@@ -124,7 +131,7 @@ export class CircuitBreaker implements Requests {
 
   #suspect({ method }: Pick<KubeRequest, 'method'>): void {
     if (method !== 'GET') this.#hasWriteFailed = true;
-    if (!this.outage()) this.#startProbing();
+    if (!this.outage(method)) this.#startProbing();
   }
 
   #startProbing(): void {

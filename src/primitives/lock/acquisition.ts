@@ -1,8 +1,9 @@
 import { LeaseholdError } from '../../util/errors.ts';
 import { positionFor, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
+import { isConflict, isMissing, type Failure, type Outcome } from '../../kube/outcome.ts';
 import { guardReportsFull } from '../../kube/principal.ts';
+import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -10,7 +11,7 @@ import { FullQueue, MAX_WAITERS } from './full-queue.ts';
 import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
-import { locateAttempt, type AttemptPosition } from './attempt-position.ts';
+import { grantedVersion, locateAttempt, type AttemptPosition } from './attempt-position.ts';
 import { release } from './release.ts';
 import {
   create,
@@ -284,7 +285,7 @@ class Acquisition {
     if (!settlement) return false;
     // Set this before the write, so that `#withdraw()` removes the entry if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
-    const outcome = await writeSettlement(this.#target, record, settlement);
+    const outcome = await this.#unlessGranted(writeSettlement(this.#target, record, settlement));
     if (outcome.kind === 'done') return true;
     markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);
     if (isConflict(outcome) || isMissing(outcome)) this.#enterConflicts += 1;
@@ -341,7 +342,7 @@ class Acquisition {
   async #settleIfDue(found: AttemptPosition & { kind: 'absent' | 'waiting' }): Promise<boolean> {
     const settlement = this.#monitor.dueSettlement(found);
     if (!settlement) return false;
-    const outcome = await settleNow(this.#target, found.record, settlement);
+    const outcome = await this.#unlessGranted(settleNow(this.#target, found.record, settlement));
     if (outcome.kind === 'done') this.#retryPolicy.reset();
     else await this.#afterFailure(outcome, 'settle');
     return true;
@@ -353,15 +354,26 @@ class Acquisition {
       return;
     }
     // If the read after a conflict fails too, back off. Otherwise the same conflict would repeat in a busy loop.
-    const read = await this.#target.view.read();
+    const read = await this.#read();
     if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
+  }
+
+  #read(): Promise<Outcome<unknown>> {
+    return this.#unlessGranted(this.#target.view.read({ queueSignal: this.#signal }));
+  }
+
+  /** Once this attempt holds the lock, the response to a read or a compare-and-swap no longer matters. */
+  #unlessGranted(response: Promise<Outcome<unknown>>): Promise<Outcome<unknown>> {
+    const { view, context } = this.#target;
+    return unlessObserved(view, context.deps.clock, response, () =>
+      grantedVersion(view, this.#attempt) === undefined ? undefined : observedAs('granted'),
+    );
   }
 
   /** Waits for the backoff delay, or until the record changes. */
   async #backOff(failure: Failure, action: string): Promise<void> {
     if (!this.#signal.aborted)
       await this.#retryPolicy.waitOrWake(failure, action, this.#wakeup, this.#signal);
-    if (failure.kind === 'unknown' && failure.sent)
-      await this.#target.view.read({ queueSignal: this.#signal });
+    if (failure.kind === 'unknown' && failure.sent) await this.#read();
   }
 }

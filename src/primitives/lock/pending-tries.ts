@@ -13,6 +13,7 @@ const CHECK_EVERY_MS = 1_000;
 export function abortWhenFailing(
   clock: Clock,
   cause: () => LeaseholdError | undefined,
+  afterMs = FAIL_AFTER_MS,
 ): { readonly signal: AbortSignal; readonly cancel: () => void } {
   const failing = new AbortController();
   const check = (): void => {
@@ -20,7 +21,7 @@ export function abortWhenFailing(
     if (error) failing.abort(error);
     else cancel = clock.schedule(CHECK_EVERY_MS, check);
   };
-  let cancel = clock.schedule(FAIL_AFTER_MS, check);
+  let cancel = clock.schedule(afterMs, check);
   return { signal: failing.signal, cancel: () => cancel() };
 }
 

@@ -175,6 +175,8 @@ export function untilHeld(
     const fail = (error: LeaseholdError): void => {
       settle();
       const leaving = leave();
+      // The cleanup may outlast the call, and the stack trace of its abort reason refers to the caller.
+      caller.context.forget();
       if (leaving) void waitForCleanup(clock, leaving).then(() => reject(error));
       else reject(error);
     };

@@ -122,7 +122,8 @@ export class WaitScheduler {
     const pollAt = this.#polledAt + interval;
     await this.#sleep(Math.min(maxMs, pollAt - clock.now()));
     if (clock.now() < pollAt) return;
-    await this.#view.read();
+    // The response wakes the waiter like an event. Awaiting it would miss the events that arrive first.
+    void this.#view.read();
     this.#polledAt = clock.now();
   }
 

@@ -1,4 +1,4 @@
-import { textOf, unlessThrown } from '../../util/errors.ts';
+import { textOf } from '../../util/errors.ts';
 import { formatEntry, parseEntry } from '../../protocol/entry.ts';
 import { askingForLabel } from '../../protocol/front-labels.ts';
 import { handoverPatch } from '../../protocol/handover-patch.ts';
@@ -15,7 +15,7 @@ import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
 import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
-import { locateAttempt } from './attempt-position.ts';
+import { grantedVersion } from './attempt-position.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
@@ -36,10 +36,8 @@ export function create(
 ): Promise<Grant | CreateFailure> {
   const { context, view } = target;
   return unlessObserved(view, context.deps.clock, sendCreate(target, attempt, queueSignal), () => {
-    const found = unlessThrown(() => locateAttempt(view, attempt));
-    return found?.kind === 'holding'
-      ? { attempt, version: found.version, how: 'created' as const }
-      : undefined;
+    const version = grantedVersion(view, attempt);
+    return version === undefined ? undefined : { attempt, version, how: 'created' as const };
   });
 }
 

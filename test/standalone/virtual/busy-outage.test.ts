@@ -97,6 +97,18 @@ describe.each(OUTAGES)('during an outage with %s', (_, fault) => {
   });
 });
 
+it('a process that only reads sends only probes during an outage', async () => {
+  const { world, time, b } = await start();
+  world.injectEach(on('b'), UNAVAILABLE);
+  for (let count = 0; count < 200; count += 1) {
+    b.lock('long')
+      .status()
+      .catch(() => undefined);
+    await time.advance(100);
+  }
+  expect(world.requests.filter(on('b')).length).toBeLessThan(20);
+});
+
 it('a call that times out unsent has the cause of the outage', async () => {
   const { world, time, a } = await start();
   world.injectEach(on('a'), UNAVAILABLE);
@@ -154,13 +166,23 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.timed(acquired.value.release())).took).toBeLessThan(1_100);
   });
 
-  it.each(['patch'] as const)('a lost response to a %s does not hide a grant', async (verb) => {
-    const { world, time, b, held } = await start();
-    world.injectEach(on('b', verb, 'long'), LOST);
-    const next = b.acquire('long');
-    await time.advance(14_000);
-    void held.release();
-    expect((await world.timed(next)).took).toBeLessThan(100);
+  it.each(['patch', 'get'] as const)(
+    'a lost response to a %s does not hide a grant',
+    async (verb) => {
+      const { world, time, b, held } = await start();
+      world.injectEach(on('b', verb, 'long'), LOST);
+      const next = b.acquire('long');
+      await time.advance(14_000);
+      void held.release();
+      expect((await world.timed(next)).took).toBeLessThan(100);
+    },
+  );
+
+  it('a lost response does not hide that a reader has joined the holders', async () => {
+    const { world, time, a, b } = await start();
+    await time.settled(a.acquire('x', {}, { mode: 'shared' }));
+    world.injectEach(on('b', 'replace', 'x'), LOST);
+    expect((await world.timed(b.acquire('x', {}, { mode: 'shared' }))).took).toBeLessThan(1_100);
   });
 
   it('a lost response does not hide the win of an election', async () => {

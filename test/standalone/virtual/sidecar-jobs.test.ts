@@ -68,6 +68,16 @@ describe('a job tick that an application starts through the sidecar', () => {
     expect(await a.request(start)).toMatchObject({ status: 423 });
   });
 
+  test('gets 503 in an outage as early with a long TTL as by default', async () => {
+    const pod = new SidecarPod(cluster, 'c', '5m');
+    const { clock } = pod.process.leasehold;
+    const startedAt = clock.now();
+    pod.process.disconnect();
+    expect(await pod.request(`${START}&id=a`)).toEqual({ status: 503, code: 'API_UNREACHABLE' });
+    expect(clock.now() - startedAt).toBeLessThan(21_000);
+    pod.process.reconnect();
+  });
+
   test('gets 503, not 423, while the API server is unreachable', async () => {
     a.process.disconnect();
     expect(await a.request(`${START}&id=a`)).toEqual({ status: 503, code: 'API_UNREACHABLE' });

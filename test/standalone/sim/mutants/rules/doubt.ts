@@ -105,10 +105,10 @@ export const doubt: Rules = {
       'If the client cannot read the new record, it retries joining the old one in a hot loop.',
     file: 'src/primitives/lock/acquisition.ts',
     find: `
-      await this.#target.view.read();
+      await this.#read();
       if (read.kind !== 'done' && !isMissing(read))
     `,
-    replace: 'await this.#target.view.read(); if (false)',
+    replace: 'await this.#read(); if (false)',
     shownBy: { test: 'test/standalone/fuzz/conflicts.test.ts' },
   },
   'current-while-held-only': {

@@ -10,7 +10,7 @@ export const outages: Rules = {
     without:
       'Each failed call leaves a write in doubt, and retries its cleanup until the outage ends.',
     file: BREAKER,
-    find: "request.lane !== 'heartbeats' && this.outage()",
+    find: "request.lane !== 'heartbeats' && this.outage(method)",
     replace: 'false',
     shownBy,
   },
@@ -26,8 +26,8 @@ export const outages: Rules = {
     rule: 'The circuit opens if both a write and a probe have failed',
     without: 'Errors of reads stop all writes.',
     file: BREAKER,
-    find: 'this.#hasWriteFailed ? this.#probeFailure : undefined',
-    replace: 'this.#probeFailure',
+    find: "method === 'GET' || this.#hasWriteFailed",
+    replace: 'true',
     shownBy,
   },
   'dead-watches-stay': {
