@@ -6,7 +6,8 @@ import { findHelm } from '../harness/helm/helm.ts';
 import { findPrometheus } from './cluster/chart/prometheus.ts';
 import { cacheRoot, findBinaries, findElector, findKubectl } from '../harness/cluster/binaries.ts';
 import { ClusterUnavailableError } from '../harness/cluster/errors.ts';
-import { ReleasedUnavailableError, findReleased } from './release/compatibility/builds.ts';
+import { ReleasedUnavailableError } from '../harness/util/released-build.ts';
+import { findReleased } from './release/compatibility/builds.ts';
 import { runProjects } from './support/run-projects.ts';
 
 process.stderr.write(`\

@@ -1,13 +1,8 @@
-import { execFile } from 'node:child_process';
-import { copyFile, cp, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
-import { existsSync } from 'node:fs';
+import { copyFile, cp, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { DIST, buildIfChanged } from '../../support/built.ts';
-import { cacheRoot } from '../../../harness/cluster/binaries.ts';
+import { directoryOf, findRelease } from '../../../harness/util/released-build.ts';
 import { COMMITS, RELEASES, TESTED_COMMITS, type Release } from './releases.ts';
-
-const run = promisify(execFile);
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -42,9 +37,6 @@ export const BOTH_WAYS = [
   ['current', 'released'],
 ] as const;
 
-/** Thrown if a released version cannot be built. The message explains what is missing and how to fix the problem. */
-export class ReleasedUnavailableError extends Error {}
-
 /** For vitest's `globalSetup`: builds the current checkout, and each released commit that is not cached yet. */
 export default async function setup(): Promise<void> {
   // Build only once. Each vitest project loads its own copy of this module in the same process. The flag is therefore
@@ -54,9 +46,7 @@ export default async function setup(): Promise<void> {
   await Promise.all([buildCurrent(), findReleased()]);
 }
 
-export function directoryOf(commit: Release): string {
-  return join(cacheRoot(), `released-${commit}`);
-}
+export { directoryOf };
 
 async function buildCurrent(): Promise<void> {
   const directory = PACKAGES.current;
@@ -73,66 +63,5 @@ async function buildCurrent(): Promise<void> {
  * @throws ReleasedUnavailableError
  */
 export async function findReleased(): Promise<void> {
-  for (const commit of TESTED_COMMITS) {
-    if (!existsSync(directoryOf(commit))) await buildReleased(commit);
-  }
-}
-
-/**
- * Builds in a temporary directory, and then renames the directory. An interrupted build is therefore never mistaken for
- * a complete build.
- */
-async function buildReleased(commit: Release): Promise<void> {
-  process.stderr.write(`building the released version ${commit} once, about half a minute\n`);
-  await mkdir(cacheRoot(), { recursive: true });
-  const final = directoryOf(commit);
-  const directory = await mkdtemp(`${final}-`);
-  try {
-    await extract(commit, directory);
-    await npm(directory, 'ci', '--prefer-offline');
-    await node(directory, ...RELEASES[commit].build);
-    await npm(directory, 'prune', '--omit=dev');
-    await rename(directory, final).catch((error: unknown) => {
-      // Ignore the error if a concurrent test run has already created the target directory.
-      if (!existsSync(final)) throw error;
-    });
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
-}
-
-async function extract(commit: Release, directory: string): Promise<void> {
-  const archive = join(directory, 'archive.tar');
-  try {
-    await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });
-  } catch (cause) {
-    throw new ReleasedUnavailableError(
-      `this clone does not have commit ${commit}. Run \`git fetch --unshallow\`, or clone ` +
-        'the project with its whole history.',
-      { cause },
-    );
-  }
-  await run('tar', ['-xf', archive, '-C', directory]);
-  await rm(archive);
-}
-
-async function npm(cwd: string, ...args: readonly string[]): Promise<void> {
-  try {
-    await run('npm', [...args, '--ignore-scripts'], { cwd, shell: process.platform === 'win32' });
-  } catch (error) {
-    const { stderr = '' } = error as { stderr?: string };
-    throw new ReleasedUnavailableError(
-      `its dependencies cannot be installed (npm ${args.join(' ')}):\n${stderr.slice(-2_000)}`,
-      { cause: error },
-    );
-  }
-}
-
-async function node(cwd: string, ...args: readonly string[]): Promise<void> {
-  try {
-    await run(process.execPath, args, { cwd });
-  } catch (error) {
-    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
-    throw new Error(`${cwd} does not compile:\n${stdout}${stderr}`, { cause: error });
-  }
+  for (const commit of TESTED_COMMITS) await findRelease(commit, RELEASES[commit].build);
 }

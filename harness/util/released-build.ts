@@ -1,0 +1,87 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { cacheRoot } from '../cluster/binaries.ts';
+
+const run = promisify(execFile);
+
+const ROOT = join(import.meta.dirname, '../..');
+
+/** Thrown if a released version cannot be built. The message explains what is missing and how to fix the problem. */
+export class ReleasedUnavailableError extends Error {}
+
+export function directoryOf(commit: string): string {
+  return join(cacheRoot(), `released-${commit}`);
+}
+
+/**
+ * Returns the directory of a released commit's package, and builds it if it is not in the cache.
+ *
+ * @param build - the arguments for `node` that build this commit after `npm ci`
+ * @throws ReleasedUnavailableError
+ */
+export async function findRelease(commit: string, build: readonly string[]): Promise<string> {
+  if (!existsSync(directoryOf(commit))) await buildReleased(commit, build);
+  return directoryOf(commit);
+}
+
+/**
+ * Builds in a temporary directory, and then renames the directory. An interrupted build is therefore never mistaken for
+ * a complete build.
+ */
+async function buildReleased(commit: string, build: readonly string[]): Promise<void> {
+  process.stderr.write(`building the released version ${commit} once, about half a minute\n`);
+  await mkdir(cacheRoot(), { recursive: true });
+  const final = directoryOf(commit);
+  const directory = await mkdtemp(`${final}-`);
+  try {
+    await extract(commit, directory);
+    await npm(directory, 'ci', '--prefer-offline');
+    await node(directory, ...build);
+    await npm(directory, 'prune', '--omit=dev');
+    await rename(directory, final).catch((error: unknown) => {
+      // Ignore the error if a concurrent test run has already created the target directory.
+      if (!existsSync(final)) throw error;
+    });
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function extract(commit: string, directory: string): Promise<void> {
+  const archive = join(directory, 'archive.tar');
+  try {
+    await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  } catch (cause) {
+    throw new ReleasedUnavailableError(
+      `this clone does not have commit ${commit}. Run \`git fetch --unshallow\`, or clone ` +
+        'the project with its whole history.',
+      { cause },
+    );
+  }
+  await run('tar', ['-xf', archive, '-C', directory]);
+  await rm(archive);
+}
+
+async function npm(cwd: string, ...args: readonly string[]): Promise<void> {
+  try {
+    await run('npm', [...args, '--ignore-scripts'], { cwd, shell: process.platform === 'win32' });
+  } catch (error) {
+    const { stderr = '' } = error as { stderr?: string };
+    throw new ReleasedUnavailableError(
+      `its dependencies cannot be installed (npm ${args.join(' ')}):\n${stderr.slice(-2_000)}`,
+      { cause: error },
+    );
+  }
+}
+
+async function node(cwd: string, ...args: readonly string[]): Promise<void> {
+  try {
+    await run(process.execPath, args, { cwd });
+  } catch (error) {
+    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
+    throw new Error(`${cwd} does not compile:\n${stdout}${stderr}`, { cause: error });
+  }
+}
