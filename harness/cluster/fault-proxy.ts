@@ -27,6 +27,7 @@ export class FaultProxy {
   readonly port: number;
   readonly #server: Server;
   readonly #links = new Set<Link>();
+  #targets: readonly number[];
   #refusing = false;
   #up: Conditions = CLEAR;
   #down: Conditions = CLEAR;
@@ -34,13 +35,14 @@ export class FaultProxy {
   private constructor(server: Server, port: number, targets: readonly number[]) {
     this.#server = server;
     this.port = port;
+    this.#targets = targets;
     let connections = 0;
     server.on('connection', (client) => {
       if (this.#refusing) {
         client.resetAndDestroy();
         return;
       }
-      const target = targets[connections % targets.length] ?? 0;
+      const target = this.#targets[connections % this.#targets.length] ?? 0;
       connections += 1;
       const link = new Link(
         client,
@@ -64,6 +66,12 @@ export class FaultProxy {
     this.#up = up;
     this.#down = down;
     for (const link of this.#links) link.set(up, down);
+  }
+
+  /** Resets all connections, and distributes new ones to these ports. */
+  route(targets: readonly number[]): void {
+    this.#targets = targets;
+    this.reset();
   }
 
   /** Resets all connections. */
