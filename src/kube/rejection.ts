@@ -77,6 +77,11 @@ export function isQuotaDenial({ status, message }: Refused): boolean {
   return status === 403 && QUOTA_DENIAL.test(message);
 }
 
+/** Whether a ResourceQuota has no room for another Lease, by its last count. */
+export function isQuotaExceeded({ status, message }: Refused): boolean {
+  return status === 403 && /exceeded quota: .*requested: count\/leases/.test(message);
+}
+
 /** Whether a CREATE failed because concurrent requests changed the usage of the same ResourceQuota. */
 export function isQuotaConflict({ status, message }: Refused): boolean {
   return status === 409 && message.includes('resourcequotas');

@@ -2,6 +2,7 @@ import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { PatchOperation } from '../../protocol/handover-patch.ts';
 import { withQuotaAwareCreate } from './quota-aware-create.ts';
+import type { QuotaLag } from './quota-lag.ts';
 import { asLease } from './lease-shape.ts';
 import type { Done, LeaseOutcome, Outcome, Unknown } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
@@ -77,6 +78,7 @@ export interface LeaseApi {
   readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   /** Returns the cause while the API server is known not to respond. */
   outage(): Unknown | undefined;
+  readonly quotaLag: QuotaLag;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
   getCached(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;

@@ -1,6 +1,7 @@
 import { isMissing, type LeaseOutcome, type Refused } from '../outcome.ts';
 import { isQuotaDenial } from '../rejection.ts';
 import type { LeaseApi } from './lease-api.ts';
+import { QuotaLag } from './quota-lag.ts';
 
 const MAX_NAMES = 1_000;
 
@@ -10,7 +11,12 @@ type Operations = Pick<LeaseApi, 'create' | 'get' | 'remove'>;
  * Makes `create` work under a ResourceQuota on Leases. Quota admission runs before the API server finds that the name
  * exists. So each such CREATE uses up quota until the next recount, and a full quota hides the 409.
  */
-export function withQuotaAwareCreate({ create, get, remove }: Operations): Operations {
+export function withQuotaAwareCreate({
+  create,
+  get,
+  remove,
+}: Operations): Operations & Pick<LeaseApi, 'quotaLag'> {
+  const quotaLag = new QuotaLag();
   /** The names whose last CREATE found an existing Lease that this process has not seen deleted, oldest first. */
   const existing = new Set<string>();
   const remember = (name: string): void => {
@@ -27,6 +33,7 @@ export function withQuotaAwareCreate({ create, get, remove }: Operations): Opera
       existing.delete(name);
     }
     const created = await create(lease, limits);
+    if (created.kind === 'done') quotaLag.onCreated();
     if (created.kind !== 'refused') return created;
     if (created.reason === 'AlreadyExists') remember(name);
     if (!isQuotaDenial(created) || (await get(name, limits)).kind !== 'done') return created;
@@ -34,6 +41,7 @@ export function withQuotaAwareCreate({ create, get, remove }: Operations): Opera
     return alreadyExists(name);
   };
   return {
+    quotaLag,
     create: createUnlessFound,
     get(name, limits) {
       const read = get(name, limits);
