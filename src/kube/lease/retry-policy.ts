@@ -203,6 +203,7 @@ export class RetryPolicy {
   }
 
   #isTransient(outcome: Failure, history: FailureHistory): boolean {
+    if (this.#source.api.quotaLag.shouldRetry(outcome, this.#source.deps.clock.now())) return true;
     if (outcome.kind === 'unknown' || !outcome.mayPass) return isTemporary(outcome);
     return history.denied(this.#source.deps.clock.now()) < MAX_DENIAL_MS;
   }

@@ -12,9 +12,10 @@ import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
 import { locateAttempt } from './attempt-position.ts';
+import { createWithinQuota } from './create-within-quota.ts';
 import { release } from './release.ts';
 import { TryBackoff } from './try-backoff.ts';
-import { create, directGrant, writeSettlement } from './writes.ts';
+import { directGrant, writeSettlement } from './writes.ts';
 
 /**
  * How many times `tryAcquire()` tries to take an exclusive lock. Each try removes all entries that are proven dead. So
@@ -73,7 +74,7 @@ async function createOnce(
   attempt: Attempt,
   signal: AbortSignal | undefined,
 ): Promise<Grant | undefined> {
-  const created = await create(target, attempt, signal);
+  const created = await createWithinQuota(target, attempt, signal);
   if (!('failure' in created)) return created;
   const { failure } = created;
   const isDoubtful = failure.kind === 'unknown' && failure.sent;

@@ -61,7 +61,23 @@ describe('a ResourceQuota on Leases', () => {
     expect((await rival.leasehold.lock('free').acquire()).valid).toBe(true);
   });
 
-  test('fails a single call at once, while an election reports it and leads when there is room', async () => {
+  test.each(['acquire', 'tryAcquire'] as const)(
+    'slows a loop of %s() until deletions are counted',
+    async (method) => {
+      const { leasehold, event } = await connected();
+      await leasehold.lock('starts-the-session').acquire();
+      await leaveRoomFor(3);
+      const loop = async (): Promise<void> => {
+        for (let turn = 0; turn < 6; turn += 1) {
+          await using held = await leasehold.lock('x')[method]();
+          expect(held?.valid).toBe(true);
+        }
+      };
+      await Promise.all([loop(), event('api-trouble').then(() => leaveRoomFor(10))]);
+    },
+  );
+
+  test('fails a single call if it stays full, while an election reports it and leads when there is room', async () => {
     const { leasehold, events } = await connected();
     await leaveRoomFor(0);
     await expect(leasehold.lock('x').acquire()).rejects.toThrow('rejected by ResourceQuota few');

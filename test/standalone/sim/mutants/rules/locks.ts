@@ -10,6 +10,22 @@ export const locks: Rules = {
     replace: 'if (this.#attempts.size > 0 || this.#allocated === 0) this.#allocated += 1;',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
+  'quota-never-full': {
+    rule: 'until the quota has admitted none of its CREATEs for 5 s',
+    without: 'A call waits for ever under a full quota.',
+    file: 'src/kube/lease/quota-lag.ts',
+    find: 'now - this.#firstRejectedAt < MAX_LAG_MS',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/quota-lag.test.ts' },
+  },
+  'quota-full-despite-creates': {
+    rule: 'until the quota has admitted none of its CREATEs for 5 s',
+    without: 'A caller in a loop fails although few Leases exist.',
+    file: 'src/kube/lease/quota-aware-create.ts',
+    find: "if (created.kind === 'done') quotaLag.onCreated();",
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/quota-lag.test.ts' },
+  },
   'newer-version-dropped': {
     rule: 'Clients wait for entries of a newer version, and never change them',
     without:
