@@ -49,6 +49,8 @@ export class TermLease {
    * names it.
    */
   workHasEnded = false;
+  /** Whether the release found the Lease deleted or replaced. */
+  isDeleted = false;
   readonly #candidate: LocalCandidate;
   readonly #keepAlive: KeepAlive;
   readonly #acquireTime: string;
@@ -193,6 +195,7 @@ export class TermLease {
         name.lease,
         known,
         (lease) => {
+          this.isDeleted = lease?.metadata.uid !== this.#keepAlive.lease.metadata.uid;
           if (!lease) return { result: 'deleted' };
           // The Lease no longer belongs to this term. Either an earlier try released the Lease, or another candidate has
           // taken it.
