@@ -78,6 +78,12 @@ const LINES = {
     'session-revived': (event) => `session ${event.session} is alive again`,
     'holder-silent': (event) =>
       `waiting for lock ${event.lock}: its holder ${event.holder} seems dead, and loses it in ${seconds(event.freeInMs)} unless it renews`,
+    'session-silent': (event) =>
+      `session ${event.session} seems dead, and loses its place in ${event.lock} in ${seconds(event.expiresInMs)} unless it renews`,
+    'leader-silent': (event) =>
+      `waiting in election ${event.election}: its leader ${event.leader} seems dead, and loses the Lease in ${seconds(event.freeInMs)} unless it renews`,
+    'election-deleted': (event) =>
+      `waiting in election ${event.election} for up to ${seconds(event.freeInMs)}: its Lease was deleted, and its leader ${event.leader} may still be working`,
     'close-waits': (event) =>
       `close() has waited for ${seconds(event.waitedMs)} for work that ignores its AbortSignal: ${event.work.join(', ')}`,
     expired: (event) =>
@@ -134,6 +140,9 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'api-warning',
   'container-unknown',
   'holder-silent',
+  'session-silent',
+  'leader-silent',
+  'election-deleted',
   'close-waits',
 ]);
 

@@ -2,6 +2,7 @@ import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
+import { isMember } from '../protocol/metadata.ts';
 import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import type { Deps } from '../util/deps.ts';
 import {
@@ -18,6 +19,7 @@ import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
 import { backoffDelay } from '../util/backoff.ts';
+import { SilenceReporter, type Silence } from './silence-reporter.ts';
 
 /**
  * Several processes may try to revoke the same expired session. Their requests are staggered by this interval, so that
@@ -48,6 +50,8 @@ export class WatchedSession {
   readonly #observation = new Observation();
   /** The session of a Pod lock is never renewed, so a missing renewal does not prove its death. */
   readonly #isOfPod: boolean;
+  readonly #reporter: SilenceReporter;
+  #isMember = false;
   #ttl = 0;
   #diedAt: number | undefined;
   #maxLockDelay = 0;
@@ -79,6 +83,7 @@ export class WatchedSession {
     this.#deps = deps;
     this.#changed = changed;
     this.#revoked = revoked;
+    this.#reporter = new SilenceReporter(deps, entry.session);
     this.#view = new LeaseView(api, entry.session, deps);
     this.#view.subscribe(() => {
       // The state is undefined if the watch event was unreadable. Ignore such an event, because it does not prove that
@@ -133,6 +138,7 @@ export class WatchedSession {
    */
   follow(entry: Entry, turn: number): () => void {
     this.#trackEntry(entry);
+    this.#isMember ||= isMember(entry);
     this.#turn = turn;
     this.#followers += 1;
     if (this.#followers === 1 && !this.#isDead()) this.#view.startWatch();
@@ -152,6 +158,7 @@ export class WatchedSession {
   stop(): void {
     this.#view.stopWatch();
     this.#view.forget();
+    this.#reporter.stop();
     this.#cancelCheck();
   }
 
@@ -177,6 +184,7 @@ export class WatchedSession {
     const first = await this.#read(signal);
     if (!first || this.#isDead() || this.#isOfPod) return;
     const wait = this.#untilProven(first.lease, first.serverTime);
+    this.#reporter.onRead(this.#silence, wait !== undefined);
     if (wait === undefined) return;
     if (wait > 0) {
       const before = this.#observation.seen;
@@ -204,6 +212,11 @@ export class WatchedSession {
    */
   #isDead(): boolean {
     return this.#diedAt !== undefined;
+  }
+
+  get #silence(): Silence {
+    const since = this.#observation.since ?? this.#deps.clock.now();
+    return { lock: this.#lock, since, ttlMs: this.#ttl };
   }
 
   #trackEntry(entry: Entry): void {
@@ -256,6 +269,8 @@ export class WatchedSession {
     this.#cancelCheck();
     const since = this.#observation.since;
     if (since === undefined || this.#isDead() || !this.isFollowed || this.#isOfPod) return;
+    // The waiters of a lock report a silent holder themselves, but a group has no waiters.
+    if (this.#isMember) this.#reporter.onWatched(this.#silence, this.#view);
     const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
     const delay = since + this.#ttl + spread - this.#deps.clock.now();
     const backoff = this.#failedChecks > 0 ? backoffDelay(BACKOFF, this.#failedChecks - 1) : 1;

@@ -20,6 +20,11 @@ export type LeaseholdEvent =
   | { type: 'session-ended'; session: string; deleted: boolean }
   /** This process has revoked the `session` of a dead process. The dead process was a holder or a waiter of `lock`. */
   | { type: 'session-revoked'; session: string; lock: string; unseenMs: number; proof: string }
+  /**
+   * The `session` of another process seems dead. It keeps its place in `lock`, which is a group, a job or a lock, for
+   * `expiresInMs`. The waiters of a lock emit `holder-silent` instead.
+   */
+  | { type: 'session-silent'; session: string; lock: string; unseenMs: number; expiresInMs: number }
   /** This event is never emitted. The type remains so that programs written for version 0.1.0 still compile. */
   | { type: 'session-revived'; session: string; lock: string }
   /** This process has joined the queue of a lock. `position` is the number of waiters ahead of it. */
@@ -123,6 +128,10 @@ export type LeaseholdEvent =
   | { type: 'leadership-lost'; election: string; reason: string; detail: string }
   | { type: 'resign-requested'; election: string; transferTo: string | undefined }
   | { type: 'leadership-released'; election: string; transferTo: string | undefined }
+  /** The leader has stopped renewing and seems dead. This candidate can take over after `freeInMs`. */
+  | { type: 'leader-silent'; election: string; leader: string; unseenMs: number; freeInMs: number }
+  /** The election's Lease was deleted. `leader` may still work, so this candidate waits for up to `freeInMs`. */
+  | { type: 'election-deleted'; election: string; leader: string; freeInMs: number }
   | { type: 'preempting'; election: string; leader: string; priority: number }
   | {
       type: 'duration-differs';

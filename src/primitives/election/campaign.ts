@@ -69,6 +69,8 @@ export class Campaign {
   #isTerminatingReported = false;
   #pollAt: number;
   #hasPolled = false;
+  /** The expiry of the last renewal after which the leader was reported as silent. */
+  #reportedExpiry: number | undefined;
   /** The send time of each write whose outcome is unknown, keyed by its `acquireTime`. */
   readonly #unconfirmedWrites = new Map<string, number>();
 
@@ -154,7 +156,8 @@ export class Campaign {
     this.#retryPolicy.reset();
     if (!this.#hasPolled) this.#pollAt = this.#now;
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
-    await this.#sleepUntil(Math.min(takeAt, preemptAt, this.#pollAt));
+    const reportAt = hasLeader ? this.#reportSilence(lease, freeAt) : Number.POSITIVE_INFINITY;
+    await this.#sleepUntil(Math.min(takeAt, preemptAt, reportAt, this.#pollAt));
     await this.#pollIfDue();
     return undefined;
   }
@@ -173,6 +176,29 @@ export class Campaign {
     const preemptAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
     if (this.#now < preemptAt) return preemptAt;
     void preemption?.requestResignation(lease, this.#signal).finally(this.#wakeup.wake);
+    return Number.POSITIVE_INFINITY;
+  }
+
+  /** Reports a leader that has not renewed for half of its lease duration. Returns the time of the next check. */
+  #reportSilence(lease: Lease, expiresAt: number): number {
+    const { context, settings } = this.#candidate;
+    const now = this.#now;
+    const since = this.#observation.update(lease, now);
+    const isOwnTerm = this.#observation.ownTerm?.unrenewedSince(lease) !== undefined;
+    if (isOwnTerm || expiresAt === this.#reportedExpiry) return Number.POSITIVE_INFINITY;
+    // The options allow a leader to renew less often than twice per lease duration.
+    const reportAt = since + Math.max((expiresAt - since) / 2, 1.2 * settings.retryPeriod);
+    if (now < reportAt) return reportAt;
+    // Without a working watch, this candidate would not see renewals.
+    if (!this.#view.synced) return Number.POSITIVE_INFINITY;
+    this.#reportedExpiry = expiresAt;
+    context.deps.observe({
+      type: 'leader-silent',
+      election: context.name.original,
+      leader: lease.spec?.holderIdentity ?? '',
+      unseenMs: now - since,
+      freeInMs: Math.max(0, expiresAt - now),
+    });
     return Number.POSITIVE_INFINITY;
   }
 

@@ -212,8 +212,8 @@ export class JobLoop {
   }
 
   /**
-   * Waits until the current run has ended or the next tick is due. Returns after at most one TTL, so that the caller
-   * can check whether the run's process has died.
+   * Waits until the current run has ended or the next tick is due. Returns after at most half a TTL, so that the caller
+   * can report a process that seems dead before its session expires.
    */
   async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
     const { view, ticks, clock } = this.#target;
@@ -225,7 +225,7 @@ export class JobLoop {
       const run = lease && unlessThrown(() => parseSchedule(lease).run);
       return state !== undefined && run?.id !== id;
     };
-    await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
+    await this.#pauseUntil(isOver, Math.min((ttl * 1_000) / 2, left));
   }
 
   /** Waits until a change of the record makes `isOver` true, but for at most `delay` milliseconds. */

@@ -1,0 +1,72 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { emitProcessWarning } from '../../../src/client/log.ts';
+import type { Leasehold } from '../../../src/index.ts';
+import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
+import { firstAbort } from '../../../src/util/abort.ts';
+import { contested } from './world/candidates.ts';
+import { TTL } from './world/helpers.ts';
+
+const work = ({ signal }: { readonly signal: AbortSignal }) => firstAbort(signal);
+const SESSION = /session first-\w+ seems dead, and loses its place in x.* in \d+\.\d s/;
+
+/** What a process without a logger prints. */
+function warningsOf({ events }: TestProcess): unknown[] {
+  const emit = vi.spyOn(process, 'emitWarning').mockReturnValue().mockClear();
+  onTestFinished(() => emit.mockRestore());
+  for (const event of events) emitProcessWarning(event);
+  return emit.mock.calls.map(([text]) => text);
+}
+
+describe('a wait for a dead process', () => {
+  it.each<[string, (leasehold: Leasehold) => Promise<unknown>, RegExp]>([
+    ['a lock', (one) => one.lock('x').run(work), /its holder first-\w+ seems dead/],
+    [
+      'an election',
+      (one) => one.election('x').run(work),
+      /its leader first\w* seems dead, and loses the Lease in 7\.5 s/,
+    ],
+    ['a group', (one) => one.group('x').join(), SESSION],
+    ['shards', (one) => one.shards('x', { count: 2 }).run(work), SESSION],
+    [
+      'a job',
+      (one) => one.job('x', { every: '1m', atMost: '1h', catchUp: 'last' }).run(work),
+      SESSION,
+    ],
+  ])('is reported once, and a live process never: %s', async (_, start, text) => {
+    await using cluster = new TestCluster();
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    for (const { leasehold } of [first, second]) {
+      start(leasehold).catch(() => undefined);
+      await cluster.advance('130s');
+    }
+    expect(warningsOf(second)).toEqual([]);
+    first.crash();
+    await cluster.advance('1m');
+    expect(warningsOf(second)).toEqual([expect.stringMatching(text)]);
+  });
+
+  it('is reported as soon as tryAcquire() starts to wait for proof', async () => {
+    await using cluster = new TestCluster();
+    const [first, second] = [cluster.process('first'), cluster.process('second')];
+    await cluster.settled(first.leasehold.lock('x').acquire());
+    first.crash();
+    await cluster.advance('1m');
+    const trying = second.leasehold.lock('x').tryAcquire();
+    await cluster.advance('1s');
+    expect(warningsOf(second)).toEqual([expect.stringMatching(SESSION)]);
+    expect(await cluster.settled(trying)).toBeDefined();
+  });
+
+  it('is not reported by a candidate whose watch is rejected', async () => {
+    const { world, time } = await contested(100);
+    const { c } = world;
+    world.injectEach(({ process, verb }) => process === 'c' && verb === 'watch', {
+      kind: 'fail',
+      status: 503,
+      done: false,
+    });
+    void c.election('controller').acquire();
+    await time.advance(2 * TTL);
+    expect(c.eventsOf('leader-silent')).toEqual([]);
+  });
+});
