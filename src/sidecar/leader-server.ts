@@ -157,12 +157,18 @@ export class LeaderServer {
   readonly lead = async (term: Leadership): Promise<void> => {
     await firstAbort(term.signal);
     await this.drain(term);
+    // Wait after a loss, too: if the Lease was deleted, the end of this callback can let another candidate lead.
+    if (this.#responsesValidForMs > 0) await pause(this.#clock, this.#responsesValidForMs);
   };
+
+  get #responsesValidForMs(): number {
+    return this.#reportedAt + this.#responseValidityMs - this.#clock.now();
+  }
 
   /** Stops responding "this process leads". Resolves when all earlier responses of that kind have expired. */
   async drain(term: Leadership): Promise<void> {
     this.#draining = term;
-    const left = this.#reportedAt + this.#responseValidityMs - this.#clock.now();
+    const left = this.#responsesValidForMs;
     if (left <= 0 || !term.valid) return;
     const seconds = (left / 1_000).toFixed(1);
     this.#log(

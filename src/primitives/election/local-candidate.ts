@@ -76,7 +76,10 @@ export class LocalCandidate {
     this.context = context;
     this.settings = settings;
     this.since = context.deps.clock.now();
-    this.deletedTerm = new DeletedTerm(settings);
+    this.deletedTerm = new DeletedTerm(settings, (leader, freeInMs) => {
+      const election = context.name.original;
+      context.deps.observe({ type: 'election-deleted', election, leader, freeInMs });
+    });
     this.preemption =
       priority === undefined ? undefined : new Preemption(context, settings, priority);
   }

@@ -4,10 +4,11 @@ import type { ResignRequest } from '../../protocol/election-lease.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
-import { versionOf } from '../../protocol/lease.ts';
+import { versionOf, type Lease } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
+import { writeEndNotice } from './end-notice.ts';
 import { TermLease } from './term-lease.ts';
 
 /**
@@ -73,6 +74,7 @@ export class Term implements Leadership {
   resignedAt: number | undefined;
   isReleasing = false;
   readonly #candidate: LocalCandidate;
+  readonly #wonLease: Lease;
   readonly #stop = new AbortController();
   readonly #onEnd: () => void;
   /** Resolves when the `work` callback that `Election.run()` started in this term has ended. Never rejects. */
@@ -83,6 +85,9 @@ export class Term implements Leadership {
   #isLastTerm = false;
   #cancelGrace: (() => void) | undefined;
   #resigning: Promise<void> | undefined;
+  /** Until when candidates may wait for this term, after a renewal has found its Lease deleted, replaced or taken. */
+  #awaitedUntil = Number.NEGATIVE_INFINITY;
+  #endNotice: Promise<void> | undefined;
 
   /** @param onEnd - called once when the term was resigned or lost */
   constructor(candidate: LocalCandidate, won: WonLease, onEnd: () => void) {
@@ -90,12 +95,15 @@ export class Term implements Leadership {
     this.identity = candidate.settings.identity;
     this.fence = versionOf(won.lease) * FENCE_SCALE;
     this.#candidate = candidate;
+    this.#wonLease = won.lease;
     this.#onEnd = onEnd;
     this.lease = new TermLease(candidate, won, {
       onRequest: (request) => {
         if (!this.#request) this.#requestStop(request);
       },
       onLost: ({ reason, detail }) => {
+        if (reason !== 'expired')
+          this.#awaitedUntil = this.#clock.now() + candidate.settings.leaseDuration;
         this.#emit({ type: 'leadership-lost', election: this.name, reason, detail });
         this.#end('LOST', `leadership of election ${this.name} was lost: ${detail}; stop the work`);
       },
@@ -178,6 +186,8 @@ export class Term implements Leadership {
       `leadership of election ${this.name} is about to be resigned; stop the work`,
     );
     await this.#work;
+    // Only `run()` knows that the work of a lost term has ended.
+    if (this.#work && this.#clock.now() < this.#awaitedUntil) await this.#writeEndNotice();
   }
 
   /**
@@ -253,6 +263,11 @@ export class Term implements Leadership {
     );
   }
 
+  #writeEndNotice(): Promise<void> {
+    const ending = this.#isLastTerm ? 'stopped' : 'resigned';
+    return (this.#endNotice ??= writeEndNotice(this.#candidate.context, this.#wonLease, ending));
+  }
+
   #resign(transferTo: string | undefined): Promise<void> {
     if (!this.#resigning) {
       const over: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -270,6 +285,7 @@ export class Term implements Leadership {
     const candidacyMs = this.#isLastTerm ? this.#clock.now() - this.#candidate.since : undefined;
     this.isReleasing = true;
     const isReleased = await this.lease.release(transferTo, candidacyMs);
+    if (this.lease.isDeleted) await this.#writeEndNotice();
     this.isReleasing = false;
     if (!isReleased) return;
     this.resignedAt = this.#clock.now();

@@ -102,6 +102,20 @@ test('the guard accepts a release that grants nothing because the Lease is termi
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
+test('the guard accepts the notice of a closing leader whose Lease was deleted', async () => {
+  const { leasehold } = await join(victim);
+  await leasehold.election('pruned', LONG_TERM).acquire();
+  const b = await join(thief);
+  // The different duration makes the candidate report that it has seen the leader, and outlasts the test.
+  const next = b.leasehold.election('pruned', { ttl: '50m' }).acquire();
+  await b.event('duration-differs');
+  await guarded.cluster.expect('DELETE', leasePath(guarded.namespace, 'pruned'));
+  await b.event('election-deleted');
+  await leasehold.close();
+  expect((await next).valid).toBe(true);
+  await b.leasehold.close();
+});
+
 test("the guard accepts the application's own labels and annotations, also when another Pod takes over", async () => {
   const withOwner = ({ kubeconfig, name }: Pod) =>
     client(guarded.cluster, guarded.namespace, {
