@@ -3,6 +3,9 @@ import { LeaseholdError } from '../../util/errors.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { create, type CreateFailure } from './writes.ts';
 
+/** A try fails after a few seconds of errors, so it must not sleep through a recount. */
+const MAX_BACKOFF_MS = 500;
+
 /** Like {@link create}, but waits for the recount of a ResourceQuota. `tryAcquire()` retries no other rejection. */
 export async function createWithinQuota(
   target: LockTarget,
@@ -19,7 +22,10 @@ export async function createWithinQuota(
     }
     const { failure } = created;
     if (!context.api.quotaLag.shouldRetry(failure, context.deps.clock.now())) return created;
-    retryPolicy ??= new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
+    retryPolicy ??= new RetryPolicy(context, name.lease, {
+      what: `lock ${name.lease}`,
+      most: MAX_BACKOFF_MS,
+    });
     await retryPolicy.wait(failure, 'create', signal);
     if (signal?.aborted) throw new LeaseholdError('ABORTED', 'tryAcquire was aborted');
     if (!attempt.session.valid) return created;
