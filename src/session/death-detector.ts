@@ -2,6 +2,7 @@ import { inBackground, pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
+import { isMember } from '../protocol/metadata.ts';
 import type { Deps } from '../util/deps.ts';
 import { REQUEST_FIELD_MANAGER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
@@ -62,8 +63,14 @@ export class DeathDetector {
     return this.isDead(entry) ? 0 : this.#cachedSession(entry)?.overdueInMs;
   }
 
-  follow(entry: Entry, lock: string, turn: number): () => void {
-    return this.#sessionOf(entry, lock).follow(entry, turn);
+  /** `reportsSilence` emits `session-silent`. The waiters of a lock emit their own event, but a group has no waiters. */
+  follow(
+    entry: Entry,
+    lock: string,
+    turn: number,
+    { reportsSilence = isMember(entry) } = {},
+  ): () => void {
+    return this.#sessionOf(entry, lock).follow(entry, turn, reportsSilence);
   }
 
   /**

@@ -2,7 +2,6 @@ import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
-import { isMember } from '../protocol/metadata.ts';
 import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import type { Deps } from '../util/deps.ts';
 import {
@@ -51,7 +50,7 @@ export class WatchedSession {
   /** The session of a Pod lock is never renewed, so a missing renewal does not prove its death. */
   readonly #isOfPod: boolean;
   readonly #reporter: SilenceReporter;
-  #isMember = false;
+  #reportsSilence = false;
   #ttl = 0;
   #diedAt: number | undefined;
   #maxLockDelay = 0;
@@ -136,9 +135,9 @@ export class WatchedSession {
    * Watches the session, and revokes it after a TTL without a renewal. If several processes watch the session, the
    * process with the lowest `turn` tries first.
    */
-  follow(entry: Entry, turn: number): () => void {
+  follow(entry: Entry, turn: number, reportsSilence = false): () => void {
     this.#trackEntry(entry);
-    this.#isMember ||= isMember(entry);
+    this.#reportsSilence ||= reportsSilence;
     this.#turn = turn;
     this.#followers += 1;
     if (this.#followers === 1 && !this.#isDead()) this.#view.startWatch();
@@ -159,6 +158,7 @@ export class WatchedSession {
     this.#view.stopWatch();
     this.#view.forget();
     this.#reporter.stop();
+    this.#reportsSilence = false;
     this.#cancelCheck();
   }
 
@@ -269,8 +269,7 @@ export class WatchedSession {
     this.#cancelCheck();
     const since = this.#observation.since;
     if (since === undefined || this.#isDead() || !this.isFollowed || this.#isOfPod) return;
-    // The waiters of a lock report a silent holder themselves, but a group has no waiters.
-    if (this.#isMember) this.#reporter.onWatched(this.#silence, this.#view);
+    if (this.#reportsSilence) this.#reporter.onWatched(this.#silence, this.#view);
     const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
     const delay = since + this.#ttl + spread - this.#deps.clock.now();
     const backoff = this.#failedChecks > 0 ? backoffDelay(BACKOFF, this.#failedChecks - 1) : 1;

@@ -18,6 +18,7 @@ import { tryStartRun, type StartedRun } from './begin.ts';
 import { readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
+import { RunMonitor } from './run-monitor.ts';
 import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 
 /**
@@ -37,10 +38,12 @@ const MAX_SLEEP_MS = 60_000;
 export class JobLoop {
   readonly #target: ScheduleTarget;
   readonly #work: (run: ScheduledRun) => unknown;
+  readonly #runMonitor: RunMonitor;
   readonly #stop: AbortSignal;
 
   constructor(target: ScheduleTarget, work: (run: ScheduledRun) => unknown, stop: AbortSignal) {
     this.#target = target;
+    this.#runMonitor = new RunMonitor(target);
     this.#work = work;
     this.#stop = stop;
   }
@@ -58,6 +61,7 @@ export class JobLoop {
         );
       }
     } finally {
+      this.#runMonitor.stop();
       view.stopWatch();
     }
   }
@@ -69,6 +73,7 @@ export class JobLoop {
     const due = ticks.latest(now);
     if (due !== undefined && due > handled) return this.#handle(due);
     if ((this.#extra()?.notBefore ?? Infinity) <= now) return this.#runExtra();
+    this.#runMonitor.stop();
     await this.#sleepUntil(ticks.next(Math.max(handled, now)));
     await pause(context.deps.clock, context.deps.random() * JITTER_MS, this.#stop);
     return undefined;
@@ -180,6 +185,7 @@ export class JobLoop {
   async #perform(begun: StartedRun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
+    this.#runMonitor.stop();
     await perform(this.#target, begun, this.#work, this.#stop, this.#retrying);
     const latest = ticks.latest(clock.now()) ?? tick;
     if (plan.catchUp === 'last' || latest <= tick) return tick;
@@ -212,10 +218,12 @@ export class JobLoop {
   }
 
   /**
-   * Waits until the current run has ended or the next tick is due. Returns after at most half a TTL, so that the caller
-   * can report a process that seems dead before its session expires.
+   * Waits until the current run has ended or the next tick is due. Returns after at most one TTL, so that the caller
+   * can check whether the run's process has died.
    */
-  async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
+  async #whileRunning(run: RunEntry): Promise<void> {
+    const { id, ttl } = run;
+    this.#runMonitor.follow(run);
     const { view, ticks, clock } = this.#target;
     const now = clock.now();
     const left = (ticks.next(now) ?? Infinity) - now;
@@ -225,7 +233,7 @@ export class JobLoop {
       const run = lease && unlessThrown(() => parseSchedule(lease).run);
       return state !== undefined && run?.id !== id;
     };
-    await this.#pauseUntil(isOver, Math.min((ttl * 1_000) / 2, left));
+    await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
   }
 
   /** Waits until a change of the record makes `isOver` true, but for at most `delay` milliseconds. */
