@@ -64,7 +64,8 @@ describe('a ResourceQuota on Leases', () => {
   test.each(['acquire', 'tryAcquire'] as const)(
     'slows a loop of %s() until deletions are counted',
     async (method) => {
-      const { leasehold, event } = await connected();
+      const caller = await connected();
+      const { leasehold } = caller;
       await leasehold.lock('starts-the-session').acquire();
       await leaveRoomFor(3);
       const loop = async (): Promise<void> => {
@@ -73,7 +74,7 @@ describe('a ResourceQuota on Leases', () => {
           expect(held?.valid).toBe(true);
         }
       };
-      await Promise.all([loop(), event('api-trouble').then(() => leaveRoomFor(10))]);
+      await Promise.all([loop(), caller.event('api-trouble').then(() => leaveRoomFor(10))]);
     },
   );
 

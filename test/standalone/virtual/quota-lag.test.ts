@@ -26,7 +26,8 @@ describe.each(Object.entries(CALLS))('under a ResourceQuota: %s', (_, call) => {
     for (const name of ['x', 'y', 'z']) {
       const recount = exhaust();
       time.schedule(4_000, recount);
-      expect(await time.settled(call(a, name), 8_000)).toBeTruthy();
+      const result = call(a, name).then(Boolean, String);
+      expect(await time.settled(result, 8_000)).toBe(true);
     }
   });
 
