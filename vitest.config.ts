@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
-import { RELEASES, TESTED_COMMITS } from './test/release/compatibility/releases.ts';
+import { RELEASES, TESTED_COMMITS } from './harness/util/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
 import { REPORTERS } from './test/support/ledger.ts';
 

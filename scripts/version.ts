@@ -3,7 +3,7 @@
  * With `--check`, it only fails if they disagree.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
-import { RELEASES } from '../test/release/compatibility/releases.ts';
+import { RELEASES } from '../harness/util/releases.ts';
 import { MENTIONS, withVersion } from './release/versions.ts';
 
 const read = (file: string): string => readFileSync(file, 'utf8');

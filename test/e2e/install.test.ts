@@ -3,7 +3,7 @@ import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { directoryOf, findReleased } from '../release/compatibility/builds.ts';
-import { COMMITS, TESTED_COMMITS } from '../release/compatibility/releases.ts';
+import { COMMITS, TESTED_COMMITS } from '../../harness/util/releases.ts';
 import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';

@@ -7,7 +7,7 @@ import { ConnectionMonitor } from './connection-monitor.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
 /** The probe reads this Lease, which need not exist. Unlike `/version`, that also needs etcd. */
-export const PROBE_LEASE = 'leasehold-probe';
+const PROBE_LEASE = 'leasehold-probe';
 const PROBE_BACKOFF = { initialMs: 1_000, maxMs: 2_000, jitter: [0.6, 1] } as const;
 const PROBE_TIMEOUT_MS = 10_000;
 /** Limits the probes while single requests keep failing on a server that responds. */

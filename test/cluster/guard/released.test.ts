@@ -7,7 +7,7 @@ import type { Manifest } from '../../../harness/helm/manifests.ts';
 import { mergePatch } from '../../../src/testing/api-server/patch.ts';
 import { LABELLED_HANDOVERS, serveLongQueue } from '../../integration/any-server/busy-lock.ts';
 import { directoryOf, findReleased, isSince } from '../../release/compatibility/builds.ts';
-import { TESTED_COMMITS, type Release } from '../../release/compatibility/releases.ts';
+import { TESTED_COMMITS, type Release } from '../../../harness/util/releases.ts';
 
 /** Tests the current library under the guards of the released versions. Each guard has its own namespace on one server. */
 

@@ -2,7 +2,7 @@ import { copyFile, cp, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DIST, buildIfChanged } from '../../support/built.ts';
 import { directoryOf, findRelease } from '../../../harness/util/released-build.ts';
-import { COMMITS, RELEASES, TESTED_COMMITS, type Release } from './releases.ts';
+import { COMMITS, RELEASES, TESTED_COMMITS, type Release } from '../../../harness/util/releases.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
