@@ -458,13 +458,22 @@ export class Cohort implements Granter {
     return task;
   }
 
+  /**
+   * Whether the next caller could use the cached Lease or its watch. If not, lingering would cost a process with a lock
+   * per request a timer, and perhaps a watch, for each call that has ended.
+   */
+  #isViewUseful(): boolean {
+    const { context, view } = this.target;
+    if (view.state()?.lease) return true;
+    if (!view.watching) return false;
+    return view.known ? !this.#hasGivenUp : !context.api.outage();
+  }
+
   #linger(): void {
     this.#cancelLinger();
     if (this.#isClosing || this.#entries.size > 0) return;
-    // Calls that failed before they read the Lease have left nothing that the next caller could use.
-    const { context, view } = this.target;
-    const isUseless = !view.known && (!view.watching || context.api.outage() !== undefined);
-    if (isUseless) view.stopWatch();
+    const isUseless = !this.#isViewUseful();
+    if (isUseless) this.target.view.stopWatch();
     this.#cancelLinger = this.#clock.schedule(isUseless ? 0 : WATCH_LINGERS_MS, () => {
       if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > 0) return;
       if (this.#hasGivenUp) checkBlockers(this.target);
