@@ -179,10 +179,13 @@ export class LeaseStore {
     if (!stored) return notFound(name);
     const mismatch = mismatchOf(stored.lease, conditions);
     if (mismatch) return mismatch;
-    this.#leases.delete(name);
-    this.#revision += 1;
-    const metadata = { ...stored.lease.metadata, resourceVersion: String(this.#revision) };
-    this.#publish('DELETED', frozen({ ...stored.lease, metadata }), stored.lease, writer);
+    if (stored.lease.metadata.finalizers?.length) {
+      const deletionTimestamp = new Date(this.#wall()).toISOString();
+      if (stored.lease.metadata.deletionTimestamp) return done(stored.lease, this.#wall());
+      const metadata = { ...stored.lease.metadata, deletionTimestamp };
+      return this.#store('MODIFIED', stored, { ...stored.lease, metadata }, writer);
+    }
+    this.#delete(stored, writer);
     return done({ kind: 'Status', status: 'Success' }, this.#wall());
   }
 
@@ -219,13 +222,31 @@ export class LeaseStore {
   }
 
   #change(stored: Stored, wanted: Lease, writer: Writer): LeaseOutcome {
-    const { uid, resourceVersion, creationTimestamp, managedFields } = stored.lease.metadata;
-    const own = { uid, resourceVersion, creationTimestamp, managedFields } as object;
+    const { uid, resourceVersion, creationTimestamp, deletionTimestamp, managedFields } =
+      stored.lease.metadata;
+    const own = {
+      uid,
+      resourceVersion,
+      creationTimestamp,
+      managedFields,
+      ...(deletionTimestamp && { deletionTimestamp }),
+    } as object;
     const next: Lease = { ...wanted, metadata: { ...wanted.metadata, ...own } };
     const no = invalid(next);
     if (no) return no;
     if (isSame(next, stored.lease)) return done(stored.lease, this.#wall());
+    if (deletionTimestamp && !next.metadata.finalizers?.length) {
+      this.#delete(stored, writer);
+      return done(next, this.#wall());
+    }
     return this.#store('MODIFIED', stored, next, writer);
+  }
+
+  #delete({ lease }: Stored, writer: Writer): void {
+    this.#leases.delete(lease.metadata.name);
+    this.#revision += 1;
+    const metadata = { ...lease.metadata, resourceVersion: String(this.#revision) };
+    this.#publish('DELETED', frozen({ ...lease, metadata }), lease, writer);
   }
 
   #store(type: 'ADDED' | 'MODIFIED', stored: Stored, next: Lease, writer: Writer): LeaseOutcome {
