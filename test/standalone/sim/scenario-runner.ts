@@ -7,6 +7,7 @@ import { Violation } from './invariants/violation.ts';
 import { ProcessSpawner, type SpawnOptions } from './life/process-spawner.ts';
 import { runCandidate } from './life/candidate.ts';
 import { lockWorkload, workOnLocks } from './life/lock-worker.ts';
+import { afterRandomFaults } from './scenarios/bounds.ts';
 import { shutDownAndCheck, within } from './scenarios/ending.ts';
 
 /** The configuration of a scenario: its workload and its faults. */
@@ -72,7 +73,7 @@ export class ScenarioRunner {
     // Without faults, every waiter must get its lock, and every holder must notice if an administrator took its lock
     // away.
     const calm = new FaultFreeChecker(world, (now, since) => {
-      world.progress.check(now, since, this.#config.maxIdleMs);
+      world.progress.check(now, since, afterRandomFaults(world, this.#config.maxIdleMs));
       world.invariants.checkStolen(now, since, MAX_UNAWARE_MS);
     });
     const crashed = (victim: VirtualProcess): void => this.#replace(victim);

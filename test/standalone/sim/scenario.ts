@@ -19,6 +19,11 @@ export interface Scenario {
   /** Overrides the default API server options for a seed. */
   readonly servers?: (seed: number) => WorldOptions;
   /**
+   * How many Leases and sessions a process may use without a call that the simulator counts, for example as the owner of
+   * shards. They add to its budget.
+   */
+  readonly standingDemand?: number;
+  /**
    * Runs the workload, and throws if an invariant is violated. Processes that are still alive are closed afterwards.
    */
   run(world: World, seed: number): Promise<void>;

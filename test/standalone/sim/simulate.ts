@@ -1,6 +1,7 @@
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { NotInTime } from '../../../src/testing/virtual/time.ts';
+import { BudgetChecker } from './budget-checker.ts';
 import { Violation, type Invariant } from './invariants/violation.ts';
 import { World, type WorldOptions } from './world/world.ts';
 import type { Tally } from './scenario.ts';
@@ -36,6 +37,7 @@ export async function simulate(
 ): Promise<Run> {
   const scenario = scenarioOf(seed, name);
   const world = new World({ seed, ...(scenario.servers ?? serversOf)(seed) });
+  new BudgetChecker(world, scenario.standingDemand).start();
   const startedAt = world.time.now;
   let failure: Failure | undefined;
   try {

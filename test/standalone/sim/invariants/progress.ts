@@ -1,58 +1,131 @@
 import { Violation } from './violation.ts';
 
+/** The bounds that apply once the faults have ended, in ms. `docs/protocol.md` states them under "Progress". */
+export interface ProgressBounds {
+  /** How long a lock may have a waiter but no live holder, without interruption. */
+  readonly idleMs: number;
+  /**
+   * How long a handover may take. If this is set, one waiter may see at most `idleMs` of longer gaps in total, so that
+   * the costs of several failures do not add up.
+   */
+  readonly handoverMs?: number;
+  /** How long a waiter may need to get its place in the queue. If this is set, nobody may starve it after that. */
+  readonly joinMs?: number;
+  /** How many entries one process can have ahead of a waiter. By default two: as the holder, and in the queue. */
+  readonly entriesAhead?: number;
+}
+
 interface Wait {
   /** Whether the waiting process is running, and neither crashed nor paused. */
   isLive(): boolean;
+  readonly process: string | undefined;
+  /** When a check first saw the wait in this fault-free period. */
+  from: number;
+  /** The idle time beyond that of handovers, since `from`. */
+  stalledMs: number;
 }
 
-/** Checks liveness: measures how long a lock has a waiter but no active holder. */
+interface EntryGrant {
+  readonly at: number;
+  readonly process: string;
+  readonly attempt: string;
+}
+
+/** The state of a lock or election, for as long as somebody waits for it. */
+interface Awaited {
+  readonly waits: Set<Wait>;
+  readonly grants: EntryGrant[];
+  idleSince: number | undefined;
+}
+
+/** Checks liveness: an awaited lock or election does not stay idle, and no waiter starves. */
 export class LivenessChecker {
   readonly #isRelied: (name: string) => boolean;
-  readonly #waits = new Map<string, Set<Wait>>();
-  readonly #idleSince = new Map<string, number>();
+  readonly #awaited = new Map<string, Awaited>();
+  #checkedAt = 0;
 
   /** @param isRelied - whether any process believes that it holds the lock */
   constructor(isRelied: (name: string) => boolean) {
     this.#isRelied = isRelied;
   }
 
-  /** Registers a waiter until the returned function is called. */
-  waits(name: string, isLive: () => boolean): () => void {
-    let waits = this.#waits.get(name);
-    if (!waits) this.#waits.set(name, (waits = new Set()));
-    const wait = { isLive };
-    waits.add(wait);
-    return () => void waits.delete(wait);
+  /**
+   * Registers a waiter until the returned function is called.
+   *
+   * @param process - the waiting process, if waiters are served in order
+   */
+  waits(name: string, isLive: () => boolean, process?: string): () => void {
+    const awaited = this.#awaited.get(name) ?? {
+      waits: new Set(),
+      grants: [],
+      idleSince: undefined,
+    };
+    this.#awaited.set(name, awaited);
+    const wait = { isLive, process, from: -Infinity, stalledMs: 0 };
+    awaited.waits.add(wait);
+    return () => void awaited.waits.delete(wait);
+  }
+
+  /** Records a grant, because its hold may end before the next check. */
+  granted(name: string, grant: EntryGrant): void {
+    this.#awaited.get(name)?.grants.push(grant);
+    this.reset(name);
   }
 
   /** Restarts the idle time of a lock that is rightly idle now. */
   reset(name: string): void {
-    this.#idleSince.delete(name);
+    const awaited = this.#awaited.get(name);
+    if (awaited) awaited.idleSince = undefined;
   }
 
   /**
-   * Checks that no lock with a waiter stays without a holder for too long. Called periodically.
+   * Checks all waiters against the bounds. Called periodically.
    *
    * @param since - time before this moment is not counted
-   * @returns the longest current time without a holder among these locks, in ms
-   * @throws Violation `stuck` if that time exceeds `maxMs`
+   * @throws Violation `stuck`, `starved`
    */
-  check(now: number, since: number, maxMs: number): number {
-    let longest = 0;
-    for (const [name, waits] of this.#waits) {
-      const isIdle = [...waits].some((wait) => wait.isLive()) && !this.#isRelied(name);
-      if (!isIdle) {
-        this.#idleSince.delete(name);
-        continue;
+  check(now: number, since: number, bounds: ProgressBounds): void {
+    const { idleMs, handoverMs = Infinity, joinMs = Infinity } = bounds;
+    for (const [name, awaited] of this.#awaited) {
+      if (awaited.waits.size === 0) this.#awaited.delete(name);
+      const live = [...awaited.waits].filter((wait) => wait.isLive());
+      const isIdle = live.length > 0 && !this.#isRelied(name);
+      awaited.idleSince = isIdle ? (awaited.idleSince ?? now) : undefined;
+      const idle = now - Math.max(awaited.idleSince ?? now, since);
+      if (idle > idleMs) {
+        throw new Violation('stuck', `${name}: held by nobody for ${idle.toFixed(0)} ms`);
       }
-      const from = this.#idleSince.get(name) ?? now;
-      this.#idleSince.set(name, from);
-      const idle = now - Math.max(from, since);
-      if (idle > maxMs) {
-        throw new Violation('stuck', `${name}: held by nobody for ${String(Math.round(idle))} ms`);
+      for (const wait of live) {
+        if (wait.from < since) Object.assign(wait, { from: now, stalledMs: 0 });
+        else if (idle > handoverMs) wait.stalledMs += now - this.#checkedAt;
+        if (wait.stalledMs > idleMs) {
+          const total = `${wait.stalledMs.toFixed(0)} ms in total during one wait`;
+          throw new Violation('stuck', `${name}: held by nobody for ${total}`);
+        }
+        if (now > wait.from + joinMs) checkNotStarved(name, wait, awaited.grants, bounds);
       }
-      longest = Math.max(longest, idle);
     }
-    return longest;
+    this.#checkedAt = now;
+  }
+}
+
+function checkNotStarved(
+  name: string,
+  { process: waiter, from }: Wait,
+  grants: readonly EntryGrant[],
+  { joinMs = Infinity, entriesAhead = 2 }: ProgressBounds,
+): void {
+  if (waiter === undefined) return;
+  // The callers of a process share one place in the queue, and the process joins again after each of its grants.
+  const servedAt = grants.findLast(({ process }) => process === waiter)?.at ?? from;
+  const queuedAt = Math.max(from, servedAt) + joinMs;
+  const later = grants.slice(grants.findLastIndex(({ at }) => at <= queuedAt) + 1);
+  for (const [other, own] of Map.groupBy(later, ({ process }) => process)) {
+    const count = new Set(own.map(({ attempt }) => attempt)).size;
+    if (count <= entriesAhead) continue;
+    throw new Violation(
+      'starved',
+      `${name}: ${other} got it ${String(count)} times while ${waiter} waited`,
+    );
   }
 }

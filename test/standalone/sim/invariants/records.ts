@@ -57,6 +57,12 @@ function checkRecord(
   if (added.length > 0 && !mayHoldTogether(holders, after?.resized)) {
     throw new Violation('two-holders', `${lock}: ${holders.map(({ id }) => id).join(' and ')}`);
   }
+  if (added.length > 0 && before?.lease.metadata.deletionTimestamp) {
+    throw new Violation(
+      'terminating',
+      `${lock}: granted to ${added.map(({ id }) => id).join(' and ')}`,
+    );
+  }
   const left = new Set([...holders, ...queue].map(({ id }) => id));
   for (const entry of [...(before?.holders ?? []), ...(before?.queue ?? [])]) {
     if (left.has(entry.id) || truth.ownerOf(entry.sessionUid) === process) continue;
@@ -159,7 +165,7 @@ function checkPreserved(before: Lease, after: Lease): void {
 }
 
 /** Parses the Lease of a lock. Returns undefined for any other Lease. */
-function recordOf(lease: Lease | undefined): LockRecord | undefined {
+export function recordOf(lease: Lease | undefined): LockRecord | undefined {
   const role = lease?.metadata.labels?.['leasehold.dev/role'];
   if (!lease || role !== 'lock') return undefined;
   const known = RECORDS.get(lease);

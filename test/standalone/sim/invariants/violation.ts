@@ -10,6 +10,8 @@ export type Invariant =
   | 'stale-write'
   /** The Lease of a lock never lists holders that exclude each other. */
   | 'two-holders'
+  /** No lock is granted on a record that is being deleted. */
+  | 'terminating'
   /** A lock is always granted to the first waiter in the queue. */
   | 'queue-order'
   /** No process removes the entry of another live process that still holds or awaits the lock. */
@@ -32,6 +34,10 @@ export type Invariant =
   | 'lost'
   /** Every waiter gets its lock after the faults have stopped. */
   | 'stuck'
+  /** No process gets a lock again and again while another one waits for it. */
+  | 'starved'
+  /** The requests, pending operations and timers of a process are bounded by what it holds and awaits. */
+  | 'budget'
   /** No operation fails permanently because the API server briefly responds with 403. */
   | 'gave-up'
   /** A holder notices when an administrator takes its lock away. */

@@ -56,7 +56,14 @@ export class Operators {
       world.note(name, `released ${event.lock} for Pod ${event.pod.name}: ${event.reason}`);
     };
     const random = seeded(this.#dice.below(2 ** 31));
-    const options = { requests, clock, random, report, namespaces: undefined, stuckAfter: 0 };
+    const options = {
+      requests: process.breaker,
+      clock,
+      random,
+      report,
+      namespaces: undefined,
+      stuckAfter: 0,
+    };
     const manager = new Manager({ ...options, podLocks: true });
     const replica = { manager, term: new AbortController() };
     this.#replicas.set(process, replica);

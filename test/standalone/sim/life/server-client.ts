@@ -52,14 +52,14 @@ export async function workOnServer(
 }
 
 async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
-  const { world, process, dice } = actor;
+  const { process, dice } = actor;
   const { locks, semaphores, reads, hold } = workload;
   const name = dice.pick([...locks, ...semaphores]) ?? 'x';
   const isPermit = semaphores.includes(name);
   const mode = isPermit ? 'permit' : dice.chance(reads) ? 'shared' : 'exclusive';
   const weight = isPermit ? 1 + dice.below(PERMITS) : 1;
   const label = `${SERVICE}/${name}`;
-  const over = world.progress.waits(label, () => process.host.awake);
+  const over = process.waits(label);
   let held;
   try {
     held = await take(actor, name, mode, weight, workload);
@@ -142,6 +142,7 @@ function tracked(
   const { registry, time } = world;
   const { entry: lockAttempt } = held as unknown as { readonly entry: LockAttempt };
   const attempt = lockAttempt.id;
+  world.progress.granted(name, { at: time.now, process: process.name, attempt });
   const claim: Grant = {
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,

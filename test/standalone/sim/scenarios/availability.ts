@@ -84,6 +84,8 @@ const KINDS: Readonly<Record<string, (limits: Limits, random: Random) => Phase>>
  */
 export const availability: Scenario = {
   name: 'availability',
+  // The job, the group and two shards.
+  standingDemand: 4,
   async run(world, seed) {
     const random = seeded(seed * 7_919);
     const ttl = [15, 15, 15, 60, 300][seed % 5] ?? 15;

@@ -1,3 +1,5 @@
+import { FAILOVERS } from '../faults/failovers.ts';
+import { FINALIZERS } from '../faults/finalizers.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { UNSAFE_ACTIONS, MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { ETCD, PARTIAL_OUTAGES, SERVERS } from '../faults/servers.ts';
@@ -77,6 +79,29 @@ export const busy = stagedScenario('busy', {
   ],
   faults: { ...COMMON_FAULTS, ...UNSAFE_ACTIONS },
 });
+
+/** Several processes die at once and all connections go silent, among the other faults. */
+export const failovers = stagedScenario('failovers', {
+  ...BASE_CONFIG,
+  elections: ['controller', 'scheduler', 'indexer'],
+  processes: 7,
+  faults: { ...COMMON_FAULTS, ...PARTIAL_OUTAGES, ...FAILOVERS },
+});
+
+/** Records are deleted under a finalizer. There are many locks, so that they are often free. */
+export const finalizers: Scenario = {
+  name: 'finalizers',
+  run: (world, seed) => {
+    const config = {
+      ...BASE_CONFIG,
+      ...[{}, { reads: 0.5 }, { permits: 3 }][seed % 3],
+      locks: ['w', 'x', 'y', 'z'],
+      supervised: 0.3,
+      faults: { ...COMMON_FAULTS, ...FINALIZERS },
+    };
+    return new ScenarioRunner(world, new Dice(seed * 7_919), config).run();
+  },
+};
 
 const LIMITED: ScenarioConfig = { ...BASE_CONFIG, limits: 0.5 };
 

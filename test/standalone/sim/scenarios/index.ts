@@ -4,7 +4,9 @@ import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
-import { busy, DEFAULT_SCENARIOS, limits, rests } from './defaults.ts';
+import { busy, DEFAULT_SCENARIOS, failovers, finalizers, limits, rests } from './defaults.ts';
+import { outages } from './outages.ts';
+import { deaths, fullQueue } from './queues.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
@@ -13,10 +15,15 @@ import { shared } from './shared.ts';
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
   availability,
   busy,
+  deaths,
   doubt,
+  failovers,
+  finalizers,
+  fullQueue,
   jobs,
   limits,
   operator,
+  outages,
   podLocks,
   rests,
   rollouts,

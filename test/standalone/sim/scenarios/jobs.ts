@@ -31,6 +31,8 @@ const MAX_LATE_MS = 6_000;
 /** Processes run a scheduled job, first under injected faults and then without. */
 export const jobs: Scenario = {
   name: 'jobs',
+  // The job, and the session of the process that runs it.
+  standingDemand: 2,
   run: async (world, seed) => {
     const dice = new Dice(seed * 6_907);
     const retries = dice.pick([0, 2]) ?? 0;

@@ -11,6 +11,7 @@ import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
+import { afterRandomFaults } from './bounds.ts';
 import { close, within } from './ending.ts';
 
 const PODS = 4;
@@ -56,7 +57,7 @@ class OperatedCluster {
     this.#operate();
     for (let index = 0; index < PODS; index += 1) await this.#newPod();
     const calm = new FaultFreeChecker(this.#world, (now, since) => {
-      this.#world.progress.check(now, since, MAX_IDLE_MS);
+      this.#world.progress.check(now, since, afterRandomFaults(this.#world, MAX_IDLE_MS));
     });
     const crashed = (victim: VirtualProcess): void => this.#background(this.#restart(victim));
     await withFaults(this.#world, this.#dice, { faults: this.#faults(), crashed }, FAULTS_MS);

@@ -15,6 +15,7 @@ import { ClusterRequests } from '../world/cluster-requests.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
+import { afterRandomFaults } from './bounds.ts';
 import { close, within } from './ending.ts';
 
 const LOCKS = ['x', 'y'];
@@ -44,6 +45,8 @@ const PLAIN: Partial<PodSpec> = {
 /** A scenario in which operators take locks for gated Pods, while processes use the same locks with the library. */
 export const podLocks: Scenario = {
   name: 'pod-locks',
+  // The informers and workers of an operator.
+  standingDemand: 8,
   run: (world, seed) => new PodLockCluster(world, new Dice(seed * 7_919)).run(),
 };
 
@@ -70,7 +73,7 @@ class PodLockCluster {
       for (const lock of [...LOCKS, SEMAPHORE.name]) {
         if (this.#pods.isWithinMargin(lock, now)) world.progress.reset(lock);
       }
-      world.progress.check(now, since, MAX_IDLE_MS);
+      world.progress.check(now, since, afterRandomFaults(world, MAX_IDLE_MS));
     });
     calm.since = world.time.now;
     this.#operators.start();

@@ -1,6 +1,7 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { abandonedAttempts } from '../../../../src/protocol/session-lease.ts';
 import type { LockServerHost } from '../../../../src/lock-server/server/partition-host.ts';
+import { PARTITIONS } from '../../../../src/lock-server/server/messages.ts';
 import { fenceOf } from '../../../../src/lock-server/server/queries.ts';
 import { FaultFreeChecker } from '../fault-free-checker.ts';
 import { CONNECTIONS } from '../faults/connections.ts';
@@ -17,6 +18,7 @@ import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
+import { afterRandomFaults } from './bounds.ts';
 import { shutDownAndCheck, within } from './ending.ts';
 
 const LOCKS = ['order-1', 'order-2'];
@@ -67,6 +69,7 @@ const DRAIN_TIMEOUT_MS = 240_000;
  */
 export const servers: Scenario = {
   name: 'servers',
+  standingDemand: PARTITIONS + CLIENTS,
   run: (world, seed) => new ServersScenario(world, new Dice(seed * 8_009)).run(),
 };
 
@@ -105,7 +108,7 @@ class ServersScenario {
     for (let index = 0; index < count; index += 1) this.#startServer();
     for (let index = 0; index < CLIENTS; index += 1) this.#startClient();
     const calm = new FaultFreeChecker(this.#world, (now, since) => {
-      this.#world.progress.check(now, since, MAX_IDLE_MS);
+      this.#world.progress.check(now, since, afterRandomFaults(this.#world, MAX_IDLE_MS));
     });
     const endRollouts = rollOut(this.#world, this.#dice, [5_000, 40_000], this.#servers, () =>
       this.#startServer(),

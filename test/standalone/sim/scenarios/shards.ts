@@ -38,6 +38,7 @@ const CHECK_INTERVAL_MS = 200;
  */
 export const shards: Scenario = {
   name: 'shards',
+  standingDemand: COUNT + MEMBERS,
   run: (world, seed) => new ShardsScenario(world, new Dice(seed * 6_007)).run(),
 };
 

@@ -37,6 +37,8 @@ const DRAIN_TIMEOUT_MS = 120_000;
 /** Processes use a counter, latches and a barrier under injected faults. No Lease is edited by hand. */
 export const shared: Scenario = {
   name: 'shared',
+  // The counter, the latches, the barrier and its other parties.
+  standingDemand: 8,
   run: (world, seed) => new SharedStateScenario(world, new Dice(seed * 4_127)).run(),
 };
 

@@ -2,8 +2,10 @@ import { parseResponse } from '../../../../src/kube/transport/response.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { Outcome } from '../../../../src/kube/outcome.ts';
+import type { Lane } from '../../../../src/kube/transport/sockets.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../../src/testing/virtual/stream.ts';
+import { TrafficMeter } from './meter.ts';
 import { unknown } from './responses.ts';
 import type { ApiServer } from './control-plane.ts';
 import type { World } from './world.ts';
@@ -24,6 +26,8 @@ export interface SentRequest {
   readonly body: Lease | LeasePatch | object | undefined;
   /** Whether the request opens a new connection, because an earlier one has no response. */
   isHedge?: boolean | undefined;
+  /** The connection pool; `requests` by default. */
+  lane?: Lane | undefined;
   /** The server's result, set as soon as the server has handled the request. */
   result?: Outcome<unknown>;
   /** The fault that was injected into the request, if any. */
@@ -60,6 +64,7 @@ interface Limits {
 export class Network {
   readonly #world: World;
   readonly #host: VirtualHost;
+  readonly traffic = new TrafficMeter();
   /** The API server that the process is connected to. */
   server: ApiServer;
   /** Extra latency in ms, for requests (`there`) and responses (`back`). */
@@ -87,6 +92,7 @@ export class Network {
     const host = this.#host;
     host.maybeStall();
     this.#world.requests.push(request);
+    this.traffic.sent(request);
     const fault = this.#world.faultOf(request);
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<T>): void => {
@@ -98,6 +104,7 @@ export class Network {
         cancelDeadline();
         signal?.removeEventListener('abort', abort);
         this.#world.answered(request, outcome.kind === 'done');
+        this.traffic.ended(outcome);
         resolve(outcome);
       };
       const abort = (): void => settle(unknown('aborted'));

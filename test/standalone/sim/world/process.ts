@@ -41,6 +41,7 @@ import { Sessions } from '../../../../src/session/sessions.ts';
 import { AllShards } from '../../../../src/primitives/shards/shards.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { Grant } from '../invariants/claims.ts';
+import { DemandMeter } from './meter.ts';
 import { SimulatedRequests, type ProcessRequests } from './requests.ts';
 import type { World } from './world.ts';
 
@@ -87,6 +88,7 @@ export class VirtualProcess {
   readonly shared: SharedState;
   readonly events: (LeaseholdEvent & { at: number })[] = [];
   readonly works = new TaskTracker();
+  readonly meter = new DemandMeter();
   readonly #world: World;
   readonly #deps: Deps;
   readonly #status: StatusReader;
@@ -115,7 +117,11 @@ export class VirtualProcess {
     this.host.stallHook = () => world.hesitation?.() ?? 0;
     this.requests = options.connect?.(this.host) ?? new SimulatedRequests(world, this.host, name);
     this.breaker = new CircuitBreaker(this.requests, { clock: this.host, random }, 'default');
-    this.api = leaseApi(this.breaker, 'default', options.requestTimeout ?? DEADLINE_MS);
+    this.api = leaseApi(
+      this.meter.metered(this.breaker),
+      'default',
+      options.requestTimeout ?? DEADLINE_MS,
+    );
     const observe = (event: LeaseholdEvent): void => {
       this.#observe(event);
       options.onEvent?.(event);
@@ -171,9 +177,19 @@ export class VirtualProcess {
     return this.locks.lock(name, spec);
   }
 
+  /** Registers a waiting caller with the invariant checkers, until the returned function is called. */
+  waits(name: string): () => void {
+    const endWait = this.#world.progress.waits(name, () => this.host.awake, this.name);
+    const endUse = this.meter.use(name);
+    return () => {
+      endWait();
+      endUse();
+    };
+  }
+
   /** Calls `acquire()`, and registers the held lock with the invariant checkers. */
   async acquire(lock: string, options: AcquireOptions = {}, spec?: HoldSpec): Promise<Held> {
-    const over = this.#world.progress.waits(lock, () => this.host.awake);
+    const over = this.waits(lock);
     try {
       return this.#tracked(lock, await this.#take(lock, options, spec), spec);
     } finally {
@@ -187,8 +203,13 @@ export class VirtualProcess {
     options: TryOptions = {},
     spec?: HoldSpec,
   ): Promise<Held | undefined> {
-    const held = await this.#tried(lock, options, spec);
-    return held && this.#tracked(lock, held, spec);
+    const over = this.meter.use(lock);
+    try {
+      const held = await this.#tried(lock, options, spec);
+      return held && this.#tracked(lock, held, spec);
+    } finally {
+      over();
+    }
   }
 
   /**
@@ -226,7 +247,7 @@ export class VirtualProcess {
     options: StandOptions = {},
   ): Promise<Leadership> {
     const name = `election ${election.name}`;
-    const over = this.#world.progress.waits(name, () => this.host.awake);
+    const over = this.waits(name);
     try {
       const term = await election.acquire(signal ? { ...options, signal } : options);
       this.claim(term, {
@@ -236,6 +257,7 @@ export class VirtualProcess {
         isRelied: () => this.alive && this.host.peek(() => term.valid),
         isStolen: false,
       });
+      term.signal.addEventListener('abort', this.meter.use(name));
       return term;
     } finally {
       over();
@@ -324,6 +346,7 @@ export class VirtualProcess {
   #observe(event: LeaseholdEvent): void {
     const { time, invariants } = this.#world;
     this.events.push({ ...event, at: time.now });
+    if (event.type === 'void') this.meter.abandoned += 1;
     if (event.type === 'acquired') this.#lastAcquired = event;
     const held =
       event.type === 'lost'
@@ -336,7 +359,7 @@ export class VirtualProcess {
   }
 
   #tracked(lock: string, held: Held, spec?: HoldSpec): Held {
-    const { registry } = this.#world;
+    const { registry, progress, time } = this.#world;
     const attempt = this.#attemptOf(held.fence);
     const claim = {
       name: lock,
@@ -352,6 +375,7 @@ export class VirtualProcess {
       },
       isBroughtBack: registry.wasStolen(attempt),
     };
+    progress.granted(lock, { at: time.now, process: this.name, attempt });
     this.#byAttempt.set(attempt, held);
     this.#byGrant.set(`${attempt} ${String(held.fence)}`, held);
     this.holds(held, claim);
@@ -367,10 +391,13 @@ export class VirtualProcess {
   holds(held: Held, claim: Grant, ttl = this.#ttl): void {
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
     const release = held.release.bind(held);
+    const over = this.meter.use(claim.name);
     held.release = () => {
       if (held.loss) this.#world.invariants.ended(claim);
       else this.stopsWorking(held);
-      return release();
+      const released = release();
+      released.then(over, over);
+      return released;
     };
     this.claim(held, claim);
     this.#world.check(() => this.#world.margins.started(claim, this.#protection(held, ttl)));

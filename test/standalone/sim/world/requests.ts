@@ -1,6 +1,7 @@
 import { LEASE_API_VERSION, type Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { Outcome } from '../../../../src/kube/outcome.ts';
+import type { Lane } from '../../../../src/kube/transport/sockets.ts';
 import type { KubeRequest, Requests } from '../../../../src/kube/transport/transport.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
@@ -24,6 +25,8 @@ const VERBS: Record<KubeRequest['method'], Verb> = {
 /** The base class for one process's API client, which sends requests over the simulated network. */
 export abstract class ProcessRequests implements Requests {
   readonly watches = new Set<OpenWatch>();
+  /** The number of idle connections in each pool that are dead, without the process knowing it. */
+  readonly deadConnections = new Map<Lane, number>();
   readonly network: Network;
   protected readonly world: World;
   protected readonly host: VirtualHost;
@@ -40,10 +43,15 @@ export abstract class ProcessRequests implements Requests {
     const { method, body, deadline = DEFAULT_DEADLINE_MS, signal } = request;
     const sent = this.sent(VERBS[method], this.nameOf(request), body as object);
     sent.isHedge = request.isHedge;
+    sent.lane = request.lane;
     return this.network.send(sent, { deadline, signal }, () => this.serve<T>(sent, request));
   }
 
   abstract openWatch(...how: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>>;
+
+  dropConnections(): void {
+    this.deadConnections.clear();
+  }
 
   close(): void {
     for (const watch of this.watches) watch.silence();

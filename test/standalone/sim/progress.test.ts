@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { BudgetChecker } from './budget-checker.ts';
+import { LivenessChecker } from './invariants/progress.ts';
+import { World } from './world/world.ts';
+
+const BOUNDS = { idleMs: 10_000, handoverMs: 1_000, joinMs: 1_000 };
+
+/** Process `w` waits for 30 s. `holderAt` returns the process that briefly gets the lock in a second, if any. */
+function wait(holderAt: (second: number) => string | undefined): void {
+  const checker = new LivenessChecker(() => false);
+  checker.waits('x', () => true, 'w');
+  for (let second = 0; second < 30; second += 1) {
+    const at = second * 1_000;
+    const process = holderAt(second);
+    if (process) checker.granted('x', { at, process, attempt: String(second) });
+    checker.check(at, 0, BOUNDS);
+  }
+}
+
+it('accepts a long wait behind many different processes', () => {
+  expect(() => wait((second) => `p${String(second)}`)).not.toThrow();
+});
+
+it('detects a lock that stays idle', () => {
+  expect(() => wait(() => undefined)).toThrow('held by nobody for 11000 ms');
+});
+
+it('detects stalls that exceed the bound only in total', () => {
+  expect(() => wait((second) => (second % 9 === 0 ? `p${String(second)}` : undefined))).toThrow(
+    'in total',
+  );
+});
+
+it('detects a waiter that starves while the lock is busy', () => {
+  expect(() => wait(() => 'greedy')).toThrow('greedy got it 3 times while w waited');
+});
+
+it('allows timers for pending calls, but not for calls that have ended', async () => {
+  const world = new World();
+  new BudgetChecker(world).start();
+  const { meter, host } = world.process('a');
+  const calls = Array.from({ length: 100 }, (_, second) => {
+    host.schedule(second * 1_000, () => undefined);
+    return meter.use('x');
+  });
+  await world.time.advance(20_000);
+  for (const end of calls) end();
+  await expect(world.time.advance(20_000)).rejects.toMatchObject({ invariant: 'budget' });
+});

@@ -1,0 +1,83 @@
+import type { Outcome } from '../../../../src/kube/outcome.ts';
+import type { Requests } from '../../../../src/kube/transport/transport.ts';
+import { DETECTION_MS } from '../invariants/budget.ts';
+import type { SentRequest } from './network.ts';
+
+/** Counts what the callers of one process want, and what the library has pending for them. */
+export class DemandMeter {
+  /** The number of holds, terms and pending calls, by the name of their lock or election. */
+  readonly uses = new Map<string, number>();
+  /** Requests that the library has started, and that have no outcome yet. */
+  pending = 0;
+  /** How many attempts the process has abandoned. */
+  abandoned = 0;
+  #current = 0;
+  #peak = 0;
+
+  /** Counts a hold, a term or a pending call until the returned function is first called. */
+  use(name: string): () => void {
+    this.#add(name, 1);
+    let isOver = false;
+    return () => {
+      if (!isOver) this.#add(name, -1);
+      isOver = true;
+    };
+  }
+
+  /** Returns the highest number of simultaneous uses since the last call. */
+  takePeak(): number {
+    const peak = this.#peak;
+    this.#peak = this.#current;
+    return peak;
+  }
+
+  /** Wraps `requests`, so that {@link pending} also counts the requests that wait unsent. */
+  metered(requests: Requests): Requests {
+    const counted = <T>(outcome: Promise<T>): Promise<T> => {
+      this.pending += 1;
+      void outcome.then(() => (this.pending -= 1));
+      return outcome;
+    };
+    return {
+      request: (request) => counted(requests.request(request)),
+      openWatch: (...how) => counted(requests.openWatch(...how)),
+      outage: () => requests.outage?.(),
+      close: () => requests.close(),
+    };
+  }
+
+  #add(name: string, change: number): void {
+    const count = (this.uses.get(name) ?? 0) + change;
+    if (count === 0) this.uses.delete(name);
+    else this.uses.set(name, count);
+    this.#current += change;
+    this.#peak = Math.max(this.#peak, this.#current);
+  }
+}
+
+/** Counts the requests that one process puts on the network. */
+export class TrafficMeter {
+  inFlight = 0;
+  failed = 0;
+  inOutage = 0;
+  /** When the process sent the first request after the API server's last response. */
+  unansweredSince: number | undefined;
+
+  sent({ at, lane = 'requests' }: SentRequest): void {
+    this.inFlight += 1;
+    this.unansweredSince ??= at;
+    if (lane === 'requests' && at > this.unansweredSince + DETECTION_MS) this.inOutage += 1;
+  }
+
+  ended(outcome: Outcome<unknown>): void {
+    this.inFlight -= 1;
+    if (outcome.kind !== 'unknown') this.unansweredSince = undefined;
+    if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.status === 429))
+      this.failed += 1;
+  }
+
+  startWindow(): void {
+    this.failed = 0;
+    this.inOutage = 0;
+  }
+}
