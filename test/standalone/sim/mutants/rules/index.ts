@@ -12,6 +12,7 @@ import { locks } from './locks.ts';
 import { modes } from './modes.ts';
 import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
+import { progress } from './progress.ts';
 import { repair } from './repair.ts';
 import { schedules } from './schedules.ts';
 import { sessions } from './sessions.ts';
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   groups,
   podLocks,
   jobLocks,
+  progress,
   repair,
   lockServers,
 ].flatMap((rules) => Object.entries(rules).map(([name, mutant]) => ({ name, ...mutant })));

@@ -1,0 +1,68 @@
+import type { Invariant } from '../../invariants/violation.ts';
+import type { Evidence, Rules } from '../mutant.ts';
+
+const BREAKER = 'src/kube/transport/circuit-breaker.ts';
+const COHORT = 'src/primitives/lock/cohort.ts';
+
+function breaks(invariant: Invariant, scenario: string, firstSeed = 1): Evidence {
+  return { scenario, seeds: [firstSeed, firstSeed + 40], breaks: [invariant] };
+}
+
+export const progress: Rules = {
+  'probes-back-off-for-long': {
+    rule: 'an outage that the sessions have outlasted',
+    without: 'The longer an outage has lasted, the later a process notices its end.',
+    file: BREAKER,
+    find: 'maxMs: 2_000',
+    replace: 'maxMs: 30_000',
+    shownBy: breaks('stuck', 'outages', 8),
+  },
+  'dead-connections-stay': {
+    rule: 'a failover that leaves dead connections',
+    without: 'The next handover waits for a timeout that grows with the TTL.',
+    file: 'src/kube/transport/connection-monitor.ts',
+    find: 'this.#replaceConnections(now);',
+    replace: '',
+    shownBy: breaks('stuck', 'outages', 4),
+  },
+  'deaths-add-up': {
+    rule: 'any number of simultaneous deaths',
+    without: 'Each dead waiter stalls the lock for another TTL.',
+    file: 'src/primitives/lock/observed-entries.ts',
+    find: '[...queue.slice(index + 1), ...queue.slice(0, index)].reverse()',
+    replace: '[]',
+    shownBy: breaks('stuck', 'deaths'),
+  },
+  'full-queue-starves': {
+    rule: 'No waiter starves',
+    without: 'The lock is always busy, but some processes never get it.',
+    file: 'src/primitives/lock/full-queue.ts',
+    find: 'const REJOIN_DELAY_MS = 15_000;',
+    replace: 'const REJOIN_DELAY_MS = 1e9;',
+    shownBy: breaks('starved', 'full-queue'),
+  },
+  'circuit-never-opens': {
+    rule: 'requests in 5 s, other than renewals and probes',
+    without: 'The requests of a process grow with its calls during an outage.',
+    file: BREAKER,
+    find: 'this.#hasWriteFailed = true;',
+    replace: ';',
+    shownBy: breaks('budget', 'outages', 7),
+  },
+  'released-locks-linger': {
+    rule: 'Calls that have ended do not count',
+    without: 'A process with a lock per request has a timer for each call of the last 5 s.',
+    file: COHORT,
+    find: 'if (!view.watching) return false;',
+    replace: 'if (!view.watching) return view.known;',
+    shownBy: breaks('budget', 'outages', 33),
+  },
+  'failed-calls-keep-watches': {
+    rule: 'Calls that have ended do not count',
+    without: 'While writes fail, a process has a watch for each call of the last 5 s.',
+    file: COHORT,
+    find: 'view.known ? !this.#hasGivenUp',
+    replace: 'view.known ? true',
+    shownBy: { test: 'test/standalone/virtual/ended-calls.test.ts' },
+  },
+};
