@@ -109,6 +109,8 @@ export class Cohort implements Granter {
   readonly #blockedTries: BlockedTries;
   /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
+  /** How many of those operations remove a stale entry. They wait for two TTLs, and do not need the watch. */
+  #cleanups = 0;
   /** Whether the last acquisition ended without the lock. */
   #hasGivenUp = false;
   #rejoinFailedAt = Number.NEGATIVE_INFINITY;
@@ -447,7 +449,9 @@ export class Cohort implements Granter {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;
     void inBackground(this.#clock, async () => {
+      this.#cleanups += 1;
       await this.#track(removeStaleEntry(this.target, attempt, signal));
+      this.#cleanups -= 1;
       this.#dispatch();
     });
   }
@@ -475,10 +479,11 @@ export class Cohort implements Granter {
     const isUseless = !this.#isViewUseful();
     if (isUseless) this.target.view.stopWatch();
     this.#cancelLinger = this.#clock.schedule(isUseless ? 0 : WATCH_LINGERS_MS, () => {
-      if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > 0) return;
+      if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > this.#cleanups)
+        return;
       if (this.#hasGivenUp) checkBlockers(this.target);
       this.target.view.stopWatch();
-      this.#onIdle();
+      if (this.#cleanups === 0) this.#onIdle();
     });
   }
 }

@@ -26,3 +26,13 @@ it('calls that time out because their CREATE is rejected keep no timer and no wa
   await time.advance(10);
   expect(usage()).toEqual(before);
 });
+
+it('an abandoned attempt does not keep the watch of its lock open', async () => {
+  const { world, time, a, usage, before } = await start();
+  world.injectOnce(({ verb }) => verb === 'create', { kind: 'fail', status: 500, done: false });
+  await time.settled(a.acquire('x').then((held) => held.release()));
+  expect(a.eventsOf('void')).toHaveLength(1);
+  expect(usage().watches).toBe(before.watches + 1);
+  await time.advance(6_000);
+  expect(usage().watches).toBe(before.watches);
+});
