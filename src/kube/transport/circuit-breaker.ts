@@ -34,6 +34,7 @@ export class CircuitBreaker implements Requests {
   /** Each function ends the wait of one request. */
   readonly #waiting = new Set<() => void>();
   #hasWriteFailed = false;
+  #hasWatchFailed = false;
   #probeFailure: Unknown | undefined;
   #probing: AbortController | undefined;
   #probedAt = -Infinity;
@@ -83,14 +84,20 @@ export class CircuitBreaker implements Requests {
   async openWatch(
     ...[path, query, deadline, signal]: Parameters<Requests['openWatch']>
   ): Promise<Outcome<WatchStream>> {
-    const outage = this.outage() && (await this.#wait(deadline, signal));
+    // Watches may work while reads fail. So a failed probe alone stops them only after one of them has failed too.
+    const method = this.#hasWatchFailed ? 'GET' : undefined;
+    const outage = this.outage(method) && (await this.#wait(deadline, signal, method));
     if (outage) return noResponse(outage.error, false);
-    return this.#monitor.openWatch(path, query, deadline, signal);
+    const outcome = await this.#monitor.openWatch(path, query, deadline, signal);
+    this.#hasWatchFailed = outcome.kind === 'unknown' && !signal.aborted;
+    if (this.#hasWatchFailed) this.#suspect({ method: 'GET' });
+    return outcome;
   }
 
   /** Closes the circuit, and sends the waiting requests. */
   reset(): void {
     this.#hasWriteFailed = false;
+    this.#hasWatchFailed = false;
     this.#probeFailure = undefined;
     for (const end of this.#waiting) end();
   }

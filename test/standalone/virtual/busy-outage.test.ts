@@ -249,3 +249,24 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.sentWithin(MINUTE)).filter(on('a', 'watch'))).toEqual([]);
   });
 });
+
+it('a standby that never writes stops reopening its watches during an outage', async () => {
+  const { world, time, a, b } = await start();
+  const options = { ttl: 5 * MINUTE };
+  const names = Array.from({ length: 10 }, (_, index) => `tenant-${String(index)}`);
+  const terms = await time.settled(
+    Promise.all(names.map((name) => a.lead(a.election(name, options)))),
+  );
+  const next = Promise.all(names.map((name) => b.lead(b.election(name, options))));
+  await time.advance(1_000);
+  const heal = world.injectEach(on('b'), UNAVAILABLE);
+  for (const watch of b.requests.watches) watch.cut();
+  await time.advance(3_000);
+  const sent = world.requests.length;
+  await time.advance(20_000);
+  expect(world.requests.slice(sent).filter(({ verb }) => verb === 'watch')).toHaveLength(0);
+
+  heal();
+  await time.settled(Promise.all(terms.map((term) => term.resign())));
+  expect((await world.timed(next)).took).toBeLessThan(3_000);
+});
