@@ -27,8 +27,15 @@ export interface ElectorEvent {
   readonly leader: string;
 }
 
-/** Starts client-go's leader election in a process of its own. */
-export async function startElector(options: ElectorOptions): Promise<Elector> {
+/** The command line of another library's candidate. It has the flags and events of the client-go elector, but no commands. */
+export type ElectorProgram = readonly [string, ...string[]];
+
+/** Starts a candidate in a process of its own, by default client-go's. */
+export async function startElector(
+  options: ElectorOptions,
+  program?: ElectorProgram,
+): Promise<Elector> {
+  const [command, ...first] = program ?? [await findElector()];
   const flags: Record<string, string | undefined> = {
     kubeconfig: options.kubeconfigPath,
     namespace: options.namespace,
@@ -41,10 +48,13 @@ export async function startElector(options: ElectorOptions): Promise<Elector> {
     'release-on-cancel': String(options.releaseOnCancel ?? false),
   };
   const process = await SupervisedProcess.start({
-    command: await findElector(),
-    arguments: Object.entries(flags)
-      .filter(([, value]) => value !== undefined)
-      .map(([name, value]) => `--${name}=${String(value)}`),
+    command,
+    arguments: [
+      ...first,
+      ...Object.entries(flags)
+        .filter(([, value]) => value !== undefined)
+        .map(([name, value]) => `--${name}=${String(value)}`),
+    ],
   });
   return new Elector(process);
 }

@@ -1,7 +1,9 @@
 import { parsePriority } from './candidates.ts';
 import { foreignLease } from './foreign-lease.ts';
+import { hasJavaCandidates, isJavaTerm } from './java-candidates.ts';
 import { lastTermAnnotation, type TermEnding } from './last-term.ts';
 import {
+  AFTER_JAVA_ANNOTATION,
   ANY_CONTAINER,
   CONTAINER_ANNOTATION,
   UNKNOWN_CONTAINER,
@@ -37,6 +39,7 @@ const NO_REQUESTS = {
 };
 const NO_TERM_ANNOTATIONS = {
   ...NO_REQUESTS,
+  [AFTER_JAVA_ANNOTATION]: undefined,
   [CANDIDACY_AGE_ANNOTATION]: undefined,
   [LEADER_POD_ANNOTATION]: undefined,
   [TERM_ANNOTATION]: undefined,
@@ -82,7 +85,8 @@ export function takenOver(lease: Lease, identity: string, seconds: number, now: 
   const silent = isFree(lease)
     ? {}
     : lastTermAnnotation(lease, lease.spec?.renewTime ?? now, 'silent');
-  return withSpec(annotated(lease, { ...NO_TERM_ANNOTATIONS, ...silent }), {
+  const afterJava = isJavaTerm(lease) && { [AFTER_JAVA_ANNOTATION]: now };
+  return withSpec(annotated(lease, { ...NO_TERM_ANNOTATIONS, ...silent, ...afterJava }), {
     holderIdentity: identity,
     leaseDurationSeconds: seconds,
     acquireTime: now,
@@ -107,7 +111,9 @@ export function released(
 ): Lease {
   const notes = { ...NO_TERM_ANNOTATIONS, ...lastTermAnnotation(lease, now, ending) };
   return withSpec(annotated(lease, { ...notes, [TRANSFER_ANNOTATION]: transferTo }), {
-    holderIdentity: '',
+    // No form suits all clients. Java's waits a whole duration for an empty holder, but .NET's never takes a Lease that
+    // lacks the field. The API server drops a null.
+    holderIdentity: hasJavaCandidates(lease) ? null : '',
     leaseDurationSeconds: 1,
     acquireTime: now,
     renewTime: now,

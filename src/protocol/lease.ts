@@ -67,6 +67,8 @@ export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
 export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
 /** On an election's Lease: the previous leader, for display only. */
 export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
+/** On an election's Lease: the `acquireTime` of a term that has followed one of the official Java client. */
+export const AFTER_JAVA_ANNOTATION = 'leasehold.dev/after-java';
 /**
  * An election annotation that identifies the term in which `leasehold.dev/value` and `leasehold.dev/priority` were
  * written. Those two annotations are ignored in any other term.

@@ -93,7 +93,8 @@ export function revokerOf(lease: Lease): string | undefined {
   return lastWrite(lease, 'f:holderIdentity')?.manager;
 }
 
-function lastWrite(
+/** The last write of a field of the `spec`, such as `f:renewTime`. */
+export function lastWrite(
   lease: Lease,
   field: string,
 ): { at: number; manager: string | undefined } | undefined {
