@@ -120,11 +120,18 @@ nothing with `helm template` and Argo CD, where lookups find nothing.
 {{- end -}}
 {{- end -}}
 
-{{/* Annotations of what stays after an uninstall: for Helm, and for Argo CD. */}}
-{{- define "leasehold.keep" -}}
-{{- if ne (toString .Values.rbac.keep) "false" -}}
+{{/* Annotations of what stays after an uninstall: for Helm, Argo CD and Flux. Argo CD would report it as OutOfSync. */}}
+{{- define "leasehold.kept" -}}
 helm.sh/resource-policy: keep
 argocd.argoproj.io/sync-options: Prune=false,Delete=false
+argocd.argoproj.io/compare-options: IgnoreExtraneous
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end -}}
+
+{{/* The same for the roles of applications, unless `rbac.keep` is false. */}}
+{{- define "leasehold.keep" -}}
+{{- if ne (toString .Values.rbac.keep) "false" -}}
+{{- include "leasehold.kept" . -}}
 {{- end -}}
 {{- end -}}
 

@@ -6,7 +6,7 @@ adopt them. Helm replaces a hook by deleting it first, so an existing object is 
 where lookups find nothing, they are ordinary objects that must not be pruned.
 */}}
 {{- if .Values.guard.enabled }}
-{{- $annotations := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" "kustomize.toolkit.fluxcd.io/prune" "disabled" }}
+{{- $annotations := include "leasehold.kept" . | fromYaml }}
 {{- $labels := include "leasehold.labels" . | fromYaml }}
 {{- /* Every cluster has this ClusterRole, and installing the guard already needs `get` on ClusterRoles. */}}
 {{- if lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin" }}
@@ -20,6 +20,8 @@ where lookups find nothing, they are ordinary objects that must not be pruned.
 {{- $_ := set $object.metadata "annotations" (include "leasehold.annotations" (list $ $own) | fromYaml).annotations }}
 {{- $_ := set $object.metadata "labels" (set $labels "app.kubernetes.io/component" "guard-cache") }}
 ---
+# If you delete this object, a later guard reads a frozen cache. Without Helm, uninstall with:
+#   kubectl delete -f FILE -l 'app.kubernetes.io/component notin (guard-cache,application,viewer,repair)'
 {{ toYaml $object }}
 {{- end }}
 {{- end }}

@@ -138,6 +138,8 @@ describe('the rendered chart', () => {
       expect(metadata.annotations).toEqual({
         'helm.sh/resource-policy': 'keep',
         'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+        'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
+        'kustomize.toolkit.fluxcd.io/prune': 'disabled',
       });
     }
   });
@@ -237,7 +239,10 @@ describe('the guard policies in the chart', () => {
   test('have a kept policy for each kind of parameter, which is no hook with helm template', async () => {
     const all = await render(...EVERYTHING, '--no-hooks', '--api-versions', mutating);
     const kept = all.filter(({ metadata }) => metadata.name === 'leasehold-lease-cache');
-    const annotations = { 'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false' };
+    const annotations = {
+      'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+      'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
+    };
     expect(kept).toMatchObject([{ metadata: { annotations } }, { metadata: { annotations } }]);
     const paramKinds = (manifests: readonly Manifest[]): Set<string> =>
       new Set(JSON.stringify(manifests).match(/"paramKind":\{.*?\}/g));

@@ -1,7 +1,9 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
-import { chart } from '../../../harness/helm/helm.ts';
+import { chart, root } from '../../../harness/helm/helm.ts';
 import type { Finding } from '../../../src/admin/doctor/finding.ts';
 import { useTools } from '../chart/fixture.ts';
 import { ChartCluster, leasehold } from '../chart/installed.ts';
@@ -87,6 +89,27 @@ describe('the guard protects a living holder, and lets others remove a dead one,
 
   test('after deleting and applying the plain manifests', async () => {
     await expectToSurvive(deleteGuard, applyGuard);
+  });
+
+  test("after the manual's uninstall of a rendered chart, which deletes all but the objects that Helm keeps", async () => {
+    const manual = await readFile(join(root, 'docs/operations/install.md'), 'utf8');
+    const [, selector = ''] = /kubectl delete -f leasehold.yaml -l '(.*)'/.exec(manual) ?? [];
+    const values =
+      'guard.enabled=true,test=false,rbac.applications[0].namespace=default,rbac.applications[0].serviceAccounts={worker}';
+    const rendered = await site.helm('template', 'plain', chart, '--set', values);
+    expect(rendered).toContain(`-l '${selector}'`);
+    const kubectl = (...args: string[]) => site.kubectlWithInput([...args, '-f', '-'], rendered);
+    await kubectl('apply');
+    await expectToSurvive(
+      async () => {
+        await kubectl('delete', '-l', selector);
+        const policies =
+          '-o=jsonpath={range .items[*]}{.metadata.annotations.helm\\.sh/resource-policy},{end}';
+        const kept = rendered.split('resource-policy: keep').length - 1;
+        expect(await kubectl('get', '--ignore-not-found', policies)).toBe('keep,'.repeat(kept));
+      },
+      () => kubectl('apply'),
+    );
   });
 });
 
