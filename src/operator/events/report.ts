@@ -77,9 +77,11 @@ export type Report =
       readonly holders: readonly Pick<Entry, 'id' | 'session'>[];
       /** The dead session that was removed; undefined if the session was missing. */
       readonly session: SessionRef | undefined;
-      readonly proof: Proof | undefined;
+      readonly proof: Proof | NodeShutdown | undefined;
       /** True if the dead session held the lock, false if it was a waiter. */
       readonly held: boolean;
+      /** The part of `tookMs` that the holder has asked for. */
+      readonly lockDelayMs?: number;
       readonly tookMs: number;
     })
   | {

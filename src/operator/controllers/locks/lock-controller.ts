@@ -15,7 +15,8 @@ export class LockController implements Controller<CachedLock> {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    this.#context.lockStore.subscribe((_, lock) => {
+    this.#context.lockStore.subscribe((before, lock) => {
+      if (before) this.#context.settler.observeChange(before, lock);
       if (lock) void this.reconcile(lock);
     }, signal);
     await firstAbort(signal);

@@ -4,11 +4,17 @@ import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
 import { parseRecord } from '../../../protocol/record.ts';
 import { mapConcurrently } from '../../../util/map-concurrently.ts';
-import { sessionKey, type CachedLock, type SessionRef } from '../../cache/lock-store.ts';
+import {
+  sessionKey,
+  type CachedEntry,
+  type CachedLock,
+  type SessionRef,
+} from '../../cache/lock-store.ts';
 import { keyOfName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import { lockRef } from '../../events/report.ts';
 import type { Proof } from '../../proofs/death.ts';
+import type { NodeShutdown } from '../../proofs/node-shutdown.ts';
 
 /**
  * How many dead sessions to remember. Beyond this limit, the operator forgets the oldest dead session. If that session
@@ -25,7 +31,7 @@ const CONCURRENCY = 4;
 
 interface Death {
   readonly session: SessionRef;
-  readonly proof: Proof | undefined;
+  readonly proof: Proof | NodeShutdown | undefined;
   /** When the operator learned of the death, by its own clock. */
   readonly reportedAt: number;
   /**
@@ -34,7 +40,11 @@ interface Death {
    */
   isFinal: boolean;
   finalSince: number;
+  /** The holder entries whose removal was reported. Both the watch and the response to a write can show a removal. */
+  readonly reportedHolds: Set<string>;
 }
+
+type EntryRef = Pick<CachedEntry, 'id' | 'session' | 'sessionUid' | 'lockDelay' | 'seen'>;
 
 interface SettleRun {
   readonly result: Promise<boolean>;
@@ -58,12 +68,19 @@ export class Settler {
   }
 
   /** Records that the session is about to be revoked. It gets no new locks, but keeps those that it holds. */
-  markDying(session: SessionRef, proof: Proof | undefined): Death {
+  markDying(session: SessionRef, proof: Proof | NodeShutdown | undefined): Death {
     const key = sessionKey(session);
     const known = this.#dead.get(key);
     if (known) return known;
     const reportedAt = this.#context.clock.now();
-    const death = { session, proof, reportedAt, isFinal: false, finalSince: reportedAt };
+    const death = {
+      session,
+      proof,
+      reportedAt,
+      isFinal: false,
+      finalSince: reportedAt,
+      reportedHolds: new Set<string>(),
+    };
     this.#dead.set(key, death);
     const [oldest = ''] = this.#dead.keys();
     if (this.#dead.size > MAX_DEAD_SESSIONS) this.#dead.delete(oldest);
@@ -76,7 +93,7 @@ export class Settler {
     if (this.#dead.get(key)?.isFinal === false) this.#dead.delete(key);
   }
 
-  markDead(session: SessionRef, proof: Proof | undefined): void {
+  markDead(session: SessionRef, proof: Proof | NodeShutdown | undefined): void {
     const death = this.markDying(session, proof);
     if (!death.isFinal) death.finalSince = this.#context.clock.now();
     death.isFinal = true;
@@ -122,6 +139,16 @@ export class Settler {
     return running.next;
   }
 
+  /** Reports the dead holders that this change has removed. A waiter may remove them before the operator does. */
+  observeChange(before: CachedLock, after: CachedLock | undefined): void {
+    const holders = after?.holders ?? [];
+    const removed = before.holders.filter(
+      (entry) =>
+        this.#deathOf(before.namespace, entry) && !holders.some(({ id }) => id === entry.id),
+    );
+    this.#reportRemoval(before, removed, holders);
+  }
+
   #begin(lock: CachedLock): Promise<boolean> {
     const key = keyOfName(lock);
     const result = this.#settle(lock)
@@ -155,8 +182,8 @@ export class Settler {
   }
 
   async #settle(lock: CachedLock): Promise<void> {
-    const { namespace, name, holders } = lock;
-    const { apiOf, clock, report } = this.#context;
+    const { namespace, name } = lock;
+    const { apiOf, clock } = this.#context;
     const api = apiOf(namespace);
     const read = unlessNotFound(await api.get(name), `lock ${name}`);
     if (!read) return;
@@ -165,17 +192,34 @@ export class Settler {
     const dropped = [...record.holders, ...record.queue].filter(shouldRemove);
     if (dropped.length === 0) return;
     const state = await settleLock(failFastContext(api, clock), record, shouldRemove);
-    const death = dropped
+    this.#reportRemoval(lock, dropped, state.holders);
+  }
+
+  #reportRemoval(
+    lock: CachedLock,
+    removed: readonly EntryRef[],
+    holders: readonly EntryRef[],
+  ): void {
+    const { namespace } = lock;
+    const { clock, report } = this.#context;
+    const reportedOf = (entry: EntryRef) => this.#deathOf(namespace, entry)?.reportedHolds;
+    const holds = removed.filter(({ seen }) => seen === undefined);
+    const unreported = holds.filter((entry) => !reportedOf(entry)?.has(entryKey(lock, entry.id)));
+    for (const entry of unreported) reportedOf(entry)?.add(entryKey(lock, entry.id));
+    const held = holds.length > 0;
+    const entries = held ? unreported : removed;
+    if (entries.length === 0) return;
+    const death = entries
       .map((entry) => this.#deathOf(namespace, entry))
       .find((one) => one !== undefined);
-    const held = holders.some(({ id }) => dropped.some((entry) => entry.id === id));
     report({
       type: 'settled',
       ...lockRef(lock),
-      holders: state.holders,
+      holders,
       session: death?.session,
       proof: death?.proof,
       held,
+      lockDelayMs: Math.max(...entries.map(lockDelayOf)),
       tookMs: death ? clock.now() - death.reportedAt : 0,
     });
   }
