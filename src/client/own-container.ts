@@ -41,9 +41,16 @@ export function ownContainer(
   const own = all.filter(({ uid }) => uid === pod.uid);
   const isUnverified = own.length === 0;
   // Sandboxed runtimes hide the mount, and a virtual cluster's Pod has another uid on its node. Both keep the hostname.
-  if (isUnverified && hostname !== defaultHostname(pod.name)) {
-    if (all.length > 0 || (tokenPodUid ?? pod.uid) !== pod.uid) {
-      return unknown(`its mounts or its token belong to another Pod than ${pod.name}`);
+  if (isUnverified && !isHostnameOf(pod.name, hostname)) {
+    if ((tokenPodUid ?? pod.uid) !== pod.uid) {
+      return unknown(
+        `its token belongs to another Pod than POD_UID. Remove POD_NAME and POD_UID, or set them by the downward API`,
+      );
+    }
+    if (all.length > 0) {
+      return unknown(
+        `neither its mounts nor its hostname ${hostname} match Pod ${pod.name}. In a virtual cluster, remove hostname and hostNetwork from the Pod's spec. If it runs in another Pod, give it the token of that Pod`,
+      );
     }
     if (stated === '') {
       return unknown(
@@ -53,13 +60,23 @@ export function ownContainer(
   }
   if (isForOthers || stated === ANY_CONTAINER) return { container: ANY_CONTAINER, isUnverified };
   const [mounted, another] = new Set((isUnverified ? all : own).map(({ name }) => name));
-  if (another !== undefined) return unknown('it has the mounts of several containers');
+  if (another !== undefined) {
+    return unknown(
+      "it has the mounts of several containers. Remove the hostPath volumes that lead into the kubelet's directory of this Pod",
+    );
+  }
   if (mounted !== undefined && stated !== '' && stated !== mounted) {
     return unknown(
       `LEASEHOLD_CONTAINER is ${stated}, but its mounts belong to container ${mounted}. Remove the variable`,
     );
   }
   return { container: isUnverified ? stated || undefined : mounted, isUnverified };
+}
+
+/** vcluster sets the hostname explicitly, and has to replace the dots of the name for that. */
+function isHostnameOf(podName: string, hostname: string): boolean {
+  const usual = defaultHostname(podName);
+  return hostname === usual || hostname === usual.replaceAll('.', '-');
 }
 
 function unknown(problem: string): OwnContainer {

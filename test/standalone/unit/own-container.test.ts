@@ -56,6 +56,27 @@ describe('the container of a process', () => {
     expect(problem).toContain(text);
   });
 
+  it.each([
+    ['web-v1.2-x1', 'web-v1-2-x1'],
+    [`a.${'b'.repeat(60)}.c`, `a-${'b'.repeat(60)}`],
+  ])('is unverified in vcluster, which gives Pod %s the hostname %s', (name, hostname) => {
+    const signals = { ...NONE, mounts: foreign, hostname, stated: 'main-app' };
+    expect(ownContainer({ ...POD, name }, signals, false)).toEqual({
+      container: 'main-app',
+      isUnverified: true,
+    });
+  });
+
+  it.each<[string, Given, Given]>([
+    ['remove hostname', { mounts: foreign, hostname: 'db' }, { hostname: POD.name }],
+    ['give it the token of that Pod', { mounts: foreign }, { mounts }],
+    ['Remove POD_NAME and POD_UID', { tokenPodUid: OTHER_UID }, { tokenPodUid: POD.uid }],
+    ['Remove the hostPath volumes', { mounts: mounts + mountsOf('logs') }, { mounts }],
+  ])('is known after the remedy: %s', (remedy, given, fixed) => {
+    expect(locate({ stated: 'main-app', ...given }).problem).toContain(remedy);
+    expect(locate({ stated: 'main-app', ...given, ...fixed }).container).toBe('main-app');
+  });
+
   it('does not matter for a sidecar, but its Pod does', () => {
     expect(locate({ mounts, stated: 'logs' }, true)).toEqual({
       container: '*',
