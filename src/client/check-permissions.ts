@@ -23,6 +23,7 @@ interface RulesReview {
  * list rules, so each verb that is missing from the response gets its own SelfSubjectAccessReview.
  *
  * @param shouldRetry - called after a failure; resolves with `true` when it is time to retry
+ * @param advice - what the error recommends if a permission is missing
  * @returns whether the permissions are known to exist
  * @throws LeaseholdError `FORBIDDEN` with the rule to add; `API_UNREACHABLE`, `UNAUTHORIZED`
  */
@@ -30,6 +31,7 @@ export async function checkPermissions(
   transport: Transport,
   namespace: string,
   shouldRetry: ShouldRetry,
+  advice = `bind a Role in that namespace to this user, with the rule ${ruleText(NEEDED)}`,
 ): Promise<boolean> {
   let review: Outcome<RulesReview>;
   do {
@@ -61,7 +63,7 @@ export async function checkPermissions(
   if (missing.length === 0) return unlisted.length === 0;
   throw new LeaseholdError(
     'FORBIDDEN',
-    `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; bind a Role in that namespace to this user, with the rule ${ruleText(NEEDED)}`,
+    `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; ${advice}`,
   );
 }
 

@@ -20,6 +20,7 @@ import { Leasehold } from './leasehold.ts';
 import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
+import { assumedNamespace, problemText, tokenProblem } from './token-problems.ts';
 import { VERSION, checkRuntime } from './version.ts';
 import { warnInWorker } from './exit-warning.ts';
 
@@ -77,9 +78,17 @@ export async function connectTo(
     const telemetry = await openTelemetry(VERSION);
     const observe = observerOf(options, telemetry?.observe);
     transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
+    const assumed = await assumedNamespace(cluster);
+    const advice =
+      assumed && `this process is probably misconfigured, because ${problemText(assumed)}`;
     const isPermitted =
       (options.checkPermissions ?? true) &&
-      (await checkPermissions(transport, namespace, connectRetryPolicy({ clock, observe }, limit)));
+      (await checkPermissions(
+        transport,
+        namespace,
+        connectRetryPolicy({ clock, observe }, limit),
+        advice,
+      ));
     const claims = podClaims(await access.authorization(false));
     const own = identityOf(process.env, claims, cluster, options.identity);
     const signals = {
@@ -88,7 +97,9 @@ export async function connectTo(
       stated: process.env.LEASEHOLD_CONTAINER,
       tokenPodUid: claims?.uid,
     };
-    const { problem, ...location } = ownContainer(own.owner, signals, isForOthers);
+    const { problem: ofContainer, ...location } = ownContainer(own.owner, signals, isForOthers);
+    const ofToken = own.owner ? undefined : await tokenProblem(process.env, cluster);
+    const problem = ofToken ? problemText(ofToken) : ofContainer;
     if (problem !== undefined) {
       const warning = `if this process crashes, its locks and elections wait for their TTL, because ${problem}`;
       observe({ type: 'container-unknown', warning });

@@ -32,6 +32,8 @@ export interface PodClaims {
 }
 
 interface Claims {
+  /** Only in the token of a Secret. */
+  readonly 'kubernetes.io/serviceaccount/namespace'?: string;
   readonly 'kubernetes.io'?: {
     readonly namespace?: string;
     readonly pod?: { readonly name?: string; readonly uid?: string };
@@ -43,13 +45,22 @@ interface Claims {
  * the downward API. Does not verify the signature.
  */
 export function podClaims(authorization: string | undefined): PodClaims | undefined {
-  const [, part = ''] = /^Bearer [^.]+\.([^.]+)\.[^.]*$/.exec(authorization ?? '') ?? [];
-  const text = Buffer.from(part, 'base64url').toString('utf8');
-  const claims = unlessThrown(() => JSON.parse(text) as Claims | null);
-  const bound = claims?.['kubernetes.io'];
+  const bound = claimsOf(authorization)?.['kubernetes.io'];
   if (!bound) return undefined;
   const { namespace, pod } = bound;
   return { namespace, pod: pod?.name, uid: pod?.uid };
+}
+
+/** The namespace of the token's ServiceAccount. It need not be the Pod's, because a Secret can be copied. */
+export function tokenNamespace(authorization: string | undefined): string | undefined {
+  const claims = claimsOf(authorization);
+  return claims?.['kubernetes.io']?.namespace ?? claims?.['kubernetes.io/serviceaccount/namespace'];
+}
+
+function claimsOf(authorization: string | undefined): Claims | null | undefined {
+  const [, part = ''] = /^Bearer [^.]+\.([^.]+)\.[^.]*$/.exec(authorization ?? '') ?? [];
+  const text = Buffer.from(part, 'base64url').toString('utf8');
+  return unlessThrown(() => JSON.parse(text) as Claims | null);
 }
 
 /**

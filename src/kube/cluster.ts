@@ -4,7 +4,7 @@ import { milliseconds } from '../util/duration.ts';
 import { checkNamespace } from '../protocol/lease-name.ts';
 import type { ClusterAccess } from './transport/sockets.ts';
 import { Transport } from './transport/transport.ts';
-import { inClusterAccess, isInCluster } from './config/in-cluster.ts';
+import { inClusterAccess, isInCluster, type PodAccess } from './config/in-cluster.ts';
 import type { KubeConfigLike } from './config/kubeconfig-like.ts';
 import { systemClock } from './system-clock.ts';
 import { commonMetadata, type CommonMetadata } from './common-metadata.ts';
@@ -46,6 +46,8 @@ export interface Cluster {
   readonly transport: Transport;
   /** The namespace from the options. It defaults to the namespace of the Pod or of the kubeconfig context. */
   readonly namespace: string;
+  /** Whether this is a Pod that uses `default` because neither an option nor its token's volume names a namespace. */
+  readonly isNamespaceAssumed?: boolean;
   readonly clock: Clock;
   /**
    * The options with which another process, such as the supervisor, tries to open the same cluster. A `KubeConfig`
@@ -77,6 +79,7 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
     access,
     transport: new Transport(access, clock, limit, metadata),
     namespace,
+    isNamespaceAssumed: choice.namespace === undefined && access.isNamespaceAssumed === true,
     clock,
     choice: { kubeconfig: file, context, cluster, user, as, asGroup, asUid },
   };
@@ -87,7 +90,7 @@ function limitOf(text = '0'): number | undefined {
   return milliseconds(duration, '--request-timeout') || undefined;
 }
 
-async function accessOf(choice: OpenOptions, clock: Clock): Promise<ClusterAccess> {
+async function accessOf(choice: OpenOptions, clock: Clock): Promise<PodAccess> {
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
   const isChosen = [kubeconfig, context, cluster, user].some((one) => one !== undefined);
   const inPod = !isChosen && isInCluster(process.env) && inClusterAccess(process.env, clock);

@@ -1,4 +1,5 @@
 import { identityOf, podClaims } from '../../client/identity.ts';
+import { tokenProblem } from '../../client/token-problems.ts';
 import { BUILD, buildText } from '../../client/build-info.ts';
 import { MIN_NODE_VERSION } from '../../client/version.ts';
 import type { Cluster } from '../../kube/cluster.ts';
@@ -204,6 +205,12 @@ export async function checkOwner(cluster: Cluster): Promise<Finding> {
   const { access, namespace } = cluster;
   const claims = podClaims(await access.authorization(false));
   const { name, owner } = identityOf(process.env, claims, cluster, undefined);
+  const data = { identity: name, pod: owner?.name ?? null };
+  const problem = owner ? undefined : await tokenProblem(process.env, cluster);
+  if (problem) {
+    const message = `after a crash, the locks of a process in this Pod wait for their TTL, because ${problem.cause}`;
+    return { check: 'session-owner', level: 'warning', message, remedy: problem.remedy, data };
+  }
   return {
     check: 'session-owner',
     level: 'info',
@@ -215,6 +222,6 @@ export async function checkOwner(cluster: Cluster): Promise<Finding> {
     message: owner
       ? `a session of this process would be owned by Pod ${owner.name}, and deleted with that Pod`
       : `a session of this process would have the identity ${name} and no owner Pod in namespace ${namespace}, so after a crash its Lease is left behind (setting an owner needs no permission on Pods)`,
-    data: { identity: name, pod: owner?.name ?? null },
+    data,
   };
 }

@@ -10,6 +10,11 @@ const DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Matches the in-cluster DNS names of the API server. */
 const SERVICE_NAME = /^kubernetes\.default(\.svc(\.cluster\.local)?)?$/;
 
+export interface PodAccess extends ClusterAccess {
+  /** Whether the namespace is `default` only because the token's volume has no file `namespace`. */
+  readonly isNamespaceAssumed?: boolean;
+}
+
 /** Whether this process runs in a Pod with a service account. */
 export function isInCluster(env: NodeJS.ProcessEnv, directory = DIRECTORY): boolean {
   return ownServer(env) !== undefined && read(`${directory}/token`) !== undefined;
@@ -40,7 +45,7 @@ export function inClusterAccess(
   env: NodeJS.ProcessEnv,
   clock: Clock,
   directory = DIRECTORY,
-): ClusterAccess {
+): PodAccess {
   const server = ownServer(env);
   if (server === undefined) throw missing('KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT');
   const needed = (name: string): string => {
@@ -52,9 +57,12 @@ export function inClusterAccess(
   // Without a ca.crt, fall back to the default CAs, as client-go does.
   const tls = reread<AgentOptions>(clock, () => ({ ca: needed('ca.crt') }), {});
   const token = reread(clock, () => needed('token'));
+  const namespace = read(`${directory}/namespace`)?.trim();
   return {
     server,
-    namespace: read(`${directory}/namespace`)?.trim() || 'default',
+    // Do not take the token's namespace: released versions use `default`, and must find the same locks.
+    namespace: namespace || 'default',
+    isNamespaceAssumed: !namespace,
     source: `the service account of this Pod${tls().ca ? '' : ' (it has no ca.crt)'}`,
     get tls() {
       return tls();
