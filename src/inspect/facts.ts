@@ -15,6 +15,7 @@ import {
   type Lease,
 } from '../protocol/lease.ts';
 import { lastTerm } from '../protocol/last-term.ts';
+import { leaderPodOf } from '../protocol/leader-pod.ts';
 import { LOCKING_POD_LABEL } from '../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../protocol/record.ts';
 import { isSchedule, parseSchedule, type ScheduleRecord } from '../protocol/schedule.ts';
@@ -29,7 +30,7 @@ import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
 import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.ts';
 import type { LeaseNames } from './views.ts';
-import { timingOf } from '../protocol/renewal-timing.ts';
+import { timeToRenew, timingOf } from '../protocol/renewal-timing.ts';
 
 /**
  * The fields of a Lease that are needed for display. The rest is dropped, because there may be ten thousand Leases.
@@ -180,6 +181,8 @@ function electionFacts(lease: Lease, identified: LeaseIdentity) {
     releasedAt: free ? parseTime(spec?.renewTime) : undefined,
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
     timing: timingOf(lease),
+    renewsWithinMs: renewsWithinMs(lease),
+    leaderPod: leaderPodOf(lease),
     transitions: spec?.leaseTransitions ?? 0,
     last: lastTerm(lease),
     /** The candidate that the previous leader has named as its successor. */
@@ -201,12 +204,14 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     process: isSessionRevoked(lease) ? undefined : (spec?.holderIdentity ?? undefined),
     /** The name of the Pod that owns the session. */
     pod: metadata.ownerReferences?.find((owner) => owner.kind === 'Pod')?.name,
+    podUid: metadata.ownerReferences?.find((owner) => owner.kind === 'Pod')?.uid,
     /** The uid of the Pod for which the operator has created the session. Nobody renews such a session. */
     lockingPod: metadata.labels?.[LOCKING_POD_LABEL],
     container: metadata.annotations?.[CONTAINER_ANNOTATION],
     startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
+    renewsWithinMs: renewsWithinMs(lease),
     /**
      * The ids of the lock attempts that the session's process has given up. Other processes treat the holder or waiter
      * entries with these ids as dead.
@@ -219,6 +224,10 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     challenge: metadata.annotations?.[CHALLENGE_ANNOTATION],
     waits: waitsOf(lease),
   } as const;
+}
+
+function renewsWithinMs(lease: Lease): number {
+  return timeToRenew(lease, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
 }
 
 function otherFacts(lease: Lease, identified: LeaseIdentity, description: string) {

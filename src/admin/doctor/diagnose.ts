@@ -38,6 +38,7 @@ import {
 } from './check-server.ts';
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
+import { checkLostNodes } from './check-lost-nodes.ts';
 import { checkDeadlocks, checkStuck } from './check-stuck.ts';
 import { checkElections } from './check-elections.ts';
 
@@ -165,13 +166,16 @@ async function checkAllLeases(
         transport,
         blockingSessions(one).slice(0, MAX_PODS),
       );
+      const lost = await checkLostNodes(transport, one);
       const isBlocked =
         isDeadlocked ||
+        lost.length > 0 ||
         [...leases, ...pods].some(({ level }) => level === 'bad') ||
         pods.some(({ level }) => level === 'warning');
       const found = [
         ...leases,
         ...pods,
+        ...lost,
         ...checkStuck(one, isBlocked, restarted),
         ...(await checkLockServers({ ...flags, namespace: name }, one)),
       ];

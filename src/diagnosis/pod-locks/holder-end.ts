@@ -1,4 +1,4 @@
-import { OUT_OF_SERVICE_TAINT } from '../../protocol/pod-lock/node-state.ts';
+import { OUT_OF_SERVICE } from '../../protocol/pod-lock/node-state.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { unconfirmedHoldMs } from '../../protocol/pod-lock/release-rules.ts';
 import { spanText } from '../../util/duration.ts';
@@ -7,7 +7,6 @@ import { holdsText, isAwaited, type Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
 import { CHECK_OPERATOR, notProcessed, showEvents } from './remedies.ts';
 
-const OUT_OF_SERVICE = `${OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute`;
 const SHORTEN_GRACE = 'A lower terminationGracePeriodSeconds shortens such waits';
 
 /** The entry came from the Lease of another namespace. Its Pod is healthy, and must not be deleted. */

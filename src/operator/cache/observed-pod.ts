@@ -54,8 +54,8 @@ export interface ObservedPod {
   readonly createdAt: number | undefined;
   /** The name of the Pod's node; empty until the Pod is scheduled. */
   readonly node: string;
-  /** Set if the Pod is terminating, and its node seems lost. No kubelet starts a terminating Pod again. */
-  readonly isStranded?: true;
+  /** Set if the Pod's node seems lost. A `stranded` Pod is also terminating, so no kubelet starts it again. */
+  readonly onLostNode?: 'unreachable' | 'stranded';
   /**
    * The hostname that the Pod's containers see. Undefined for a Pod with `hostNetwork`, which uses the node's hostname.
    */
@@ -117,7 +117,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
   const hostname = hostnameOf(name, spec);
   const node = text(spec.nodeName);
   const isTerminating = text(metadata.deletionTimestamp) !== '';
-  const isStranded = isTerminating && node !== '' && seemsOnLostNode(podHealth(spec, status));
+  const isOnLostNode = node !== '' && seemsOnLostNode(podHealth(spec, status));
   return {
     namespace,
     name,
@@ -125,7 +125,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
     resourceVersion: text(metadata.resourceVersion),
     createdAt: parseTime(metadata.creationTimestamp),
     node,
-    ...(isStranded && { isStranded }),
+    ...(isOnLostNode && { onLostNode: isTerminating ? 'stranded' : 'unreachable' }),
     hostname,
     longHostname: longHostnameOf(hostname, namespace, spec),
     holdingContainer: text(objectAt(metadata, 'annotations')[CONTAINER_ANNOTATION]) || undefined,

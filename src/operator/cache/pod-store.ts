@@ -54,10 +54,14 @@ export class PodStore extends Store<ObservedPod> {
     return this.get(uid) ?? this.#terminated.get(uid) ?? this.#maybeRunning.get(uid);
   }
 
+  /** Returns the existing Pods, and the last states of the deleted ones. */
+  withDeleted(): ObservedPod[] {
+    return [...this.all(), ...this.#terminated.values(), ...this.#maybeRunning.values()];
+  }
+
   /** Returns the namespaces that have a Pod with a terminated container. */
   namespacesWithTerminations(): Set<string> {
-    const pods = [...this.all(), ...this.#terminated.values(), ...this.#maybeRunning.values()];
-    const ended = pods.filter((pod) => terminatedContainerIds(pod).length > 0);
+    const ended = this.withDeleted().filter((pod) => terminatedContainerIds(pod).length > 0);
     return new Set(ended.map(({ namespace }) => namespace));
   }
 

@@ -1,7 +1,9 @@
 import type { EventLogger } from '../../client/log.ts';
+import { OUT_OF_SERVICE_TAINT } from '../../protocol/pod-lock/node-state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { textOf } from '../../util/errors.ts';
-import type { Doubt } from '../proofs/death.ts';
+import type { ContainerEnd, Doubt } from '../proofs/death.ts';
+import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 import type { Report, Reporter } from './report.ts';
 
 /** An error that repeats is logged once a minute, with the number of repetitions. */
@@ -41,15 +43,21 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
   if (report.type === 'revoked') {
     const { session, by, tookMs } = report;
     const proof = report.proof && withIsoTimes(report.proof);
-    logger.info({ event, ...session, by, proof, tookMs }, `revoked session ${session.name}`);
+    logger.info(
+      { event, ...session, by, proof, tookMs },
+      `revoked session ${session.name}${taintText(report.proof)}`,
+    );
   } else if (report.type === 'settled') {
     const { namespace, lock, holders, session, held, tookMs } = report;
     const to = holders.map((holder) => holder.session);
     const fields = { event, namespace, lock, session: session?.name, held, to, tookMs };
-    logger.info(fields, `updated the holders and waiters of lock ${lock}`);
+    logger.info(
+      fields,
+      `updated the holders and waiters of lock ${lock}${taintText(report.proof)}`,
+    );
   } else if (report.type === 'released') {
     const { namespace, lease, proof, tookMs } = report;
-    const message = `released Lease ${lease} for ${proof.holder}`;
+    const message = `released Lease ${lease} for ${proof.holder}${taintText(proof)}`;
     logger.info({ event, namespace, lease, proof: withIsoTimes(proof), tookMs }, message);
   } else if (report.type === 'doubtful') {
     const { namespace, lease, holder, why, proof } = report;
@@ -104,6 +112,12 @@ function logPodLock(logger: EventLogger, report: Extract<Report, { type: `pod-${
     const fields = { event, namespace, lock, pod, reason: report.reason };
     logger.info(fields, `released lock ${lock} for Pod ${pod}`);
   }
+}
+
+function taintText(proof: ContainerEnd | NodeShutdown | undefined): string {
+  return proof && 'node' in proof
+    ? `, because node ${proof.node} has the taint ${OUT_OF_SERVICE_TAINT}`
+    : '';
 }
 
 /** Returns the proof with its timestamps as ISO strings. */

@@ -10,7 +10,7 @@ import { isSession, isSessionRevoked, renewedAtServer } from '../../protocol/ses
 import type { ObservedPod } from '../cache/observed-pod.ts';
 import { mayServeOutside, RESOLUTION_MS } from './death.ts';
 
-/** The evidence that a process is dead: its Pod is terminating on a node that is out of service. */
+/** The evidence that a process is dead: its Pod is terminating or deleted, on a node that is out of service. */
 export interface NodeShutdown {
   readonly pod: string;
   readonly podUid: string;
@@ -23,11 +23,13 @@ export interface LeaseOnNode {
   readonly proof: NodeShutdown;
   /** Whether it has missed a renewal. A process that renews is alive, whatever the taint says. */
   readonly isSilent: boolean;
-  readonly expiresInMs: number;
+  /** An expired Lease still blocks: a new waiter observes it for a whole TTL. */
+  readonly isExpired: boolean;
+  readonly ttlMs: number;
 }
 
 /**
- * Returns undefined unless the Lease is a session or term of one of these Pods, and has not ended or expired.
+ * Returns undefined unless the Lease is a session or term of one of these Pods, and has not ended.
  *
  * @param pods - by uid
  * @param serverTime - the API server's time when it returned the Lease
@@ -45,10 +47,9 @@ export function leaseOnNode(
   if (holder.container === ANY_CONTAINER && mayServeOutside(pod)) return undefined;
   const ttl = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000;
   const age = serverTime - renewedAt;
-  if (age >= ttl) return undefined;
   const proof = { pod: pod.name, podUid: pod.uid, node: pod.node };
   const isSilent = age > timeToRenew(lease, ttl) + RESOLUTION_MS;
-  return { lease, proof, isSilent, expiresInMs: ttl - age };
+  return { lease, proof, isSilent, isExpired: age >= ttl, ttlMs: ttl };
 }
 
 function sessionPodOf(session: Lease): ReturnType<typeof leaderPodOf> {

@@ -108,14 +108,18 @@ export async function expectNoOverlap(pairs: readonly Pair[]): Promise<void> {
 export async function expectDoctorReports(world: World, node: LocalNode): Promise<void> {
   await untilUnreachable(world, node);
   await expect
-    .poll(() => doctor(world), { timeout: 120_000 })
+    .poll(() => leasehold(world, 'doctor'), { timeout: 120_000 })
     .toContain(`kubectl taint node ${node.name}`);
 }
 
-function doctor({ namespace, surroundings: { kubeconfig } }: World): Promise<string> {
+/** Runs a command of leasehold in the namespace of the test, and returns its output. */
+export function leasehold(
+  { namespace, surroundings: { kubeconfig } }: World,
+  ...words: readonly string[]
+): Promise<string> {
   const args = [
     join(root, 'src/cli/main.ts'),
-    'doctor',
+    ...words,
     '--kubeconfig',
     kubeconfig,
     '-n',

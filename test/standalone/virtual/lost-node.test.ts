@@ -1,4 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { checkLostNodes } from '../../../src/admin/doctor/check-lost-nodes.ts';
+import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
+import { listSnapshot } from '../../../src/inspect/list.ts';
+import { operatorLog } from '../../../src/operator/events/log.ts';
 import {
   ANY_CONTAINER,
   TIMING_ANNOTATION,
@@ -33,20 +37,28 @@ beforeEach(async () => {
   node = { ready: 'Unknown', taint: 'node.kubernetes.io/unreachable' };
   nodeReads = 0;
   taken = [];
-  intercept(operator.requests, ({ path }, send) => {
-    if (path !== '/api/v1/nodes/node') return send();
-    nodeReads += 1;
-    const status = { conditions: [{ type: 'Ready', status: node.ready }] };
-    const body = { spec: { taints: [{ key: node.taint }] }, status };
-    return Promise.resolve({ kind: 'done', body: body as never, serverTime: undefined });
-  });
+  serveNode(operator);
   await world.time.advance(1_000);
 });
 
+function serveNode({ requests }: Pick<TestOperator, 'requests'>): void {
+  intercept(requests, ({ path }, send) => {
+    if (path !== '/api/v1/nodes/node') return send();
+    nodeReads += 1;
+    const status = {
+      conditions: [
+        { type: 'Ready', status: node.ready, lastTransitionTime: '2026-01-01T00:00:00Z' },
+      ],
+    };
+    const body = { spec: { taints: [{ key: node.taint }] }, status };
+    return Promise.resolve({ kind: 'done', body: body as never, serverTime: undefined });
+  });
+}
+
 /** Starts a Pod that holds a lock and leads, both with a long TTL, and a process that waits for both. */
-async function holder(container = 'main'): Promise<TestPod> {
-  const pod = world.process('holder', (await world.pod('holder')).uid, container, TTL_SECONDS);
-  const options = { ttl: TTL_SECONDS * 1_000 };
+async function holder(container = 'main', ttl = TTL_SECONDS): Promise<TestPod> {
+  const pod = world.process('holder', (await world.pod('holder')).uid, container, ttl);
+  const options = { ttl: ttl * 1_000 };
   await world.time.settled(pod.leasehold.lock('x').acquire());
   await world.time.settled(pod.leasehold.election('leader', options).acquire());
   const { leasehold } = world.process('waiter', '', undefined, TTL_SECONDS);
@@ -165,6 +177,181 @@ describe('the out-of-service taint', () => {
     node.taint = OUT_OF_SERVICE;
     await evict(pod);
     expect(taken).toEqual(['lock']);
+  });
+});
+
+describe('with a TTL of half an hour, the out-of-service taint', () => {
+  const HALF_AN_HOUR = 1_800;
+  /** A little more than 1.3 renewal intervals. */
+  const SILENCE_MS = 165_000;
+  const STEPS = {
+    taint: () => Promise.resolve((node.taint = OUT_OF_SERVICE)),
+    evict,
+    'delete the Pod': (pod: TestPod) => world.deletePod(pod),
+    'delete the session': () => world.deleteLease(world.sessionOf('holder').name),
+  };
+
+  async function lose(pod: TestPod): Promise<TestPod> {
+    await markNotReady(await powerOff(pod));
+    await world.time.advance(POLL_MS);
+    return pod;
+  }
+
+  function logOfOperator(): string[] {
+    const lines: string[] = [];
+    const write = (_: object, message: string): void => void lines.push(message);
+    operator.reports.forEach(
+      operatorLog({ debug: write, info: write, warn: write, error: write }, operator.host),
+    );
+    return lines;
+  }
+
+  describe.each([0, 20_000, 5 * MINUTE])('with %i ms between the steps', (gap) => {
+    test.for<(keyof typeof STEPS)[]>([
+      ['taint', 'evict', 'delete the Pod'],
+      ['evict', 'taint', 'delete the Pod'],
+      ['evict', 'delete the Pod', 'taint'],
+      ['taint', 'delete the session', 'evict'],
+      ['evict', 'delete the session', 'taint'],
+      ['delete the session', 'delete the Pod', 'taint'],
+      ['delete the session', 'taint', 'delete the Pod'],
+    ])('frees the holder, and is named in the log: %s, %s, %s', async (steps) => {
+      const pod = await lose(await holder('main', HALF_AN_HOUR));
+      for (const step of steps) {
+        if (node.taint !== OUT_OF_SERVICE) expect(taken).toEqual([]);
+        await STEPS[step](pod);
+        await world.time.advance(gap);
+      }
+      await world.time.advance(SILENCE_MS);
+      expect(taken.sort()).toEqual(['lock', 'term']);
+      for (const action of ['revoked session', 'released Lease']) {
+        expect(logOfOperator().filter((line) => line.startsWith(action))).toEqual([
+          expect.stringContaining(OUT_OF_SERVICE),
+        ]);
+      }
+    });
+  });
+
+  test.each([
+    ['has always renewed', 0],
+    ['was silent in an old list', SILENCE_MS],
+  ])('lets a live process that %s notice the deletion of its session first', async (_, silence) => {
+    const pod = await holder('main', HALF_AN_HOUR);
+    const held = await world.time.settled(pod.leasehold.lock('y').acquire());
+    pod.host.pause();
+    await world.time.advance(silence);
+    await markNotReady(pod);
+    await world.time.advance(POLL_MS);
+    pod.host.resume();
+    await world.time.advance(3 * MINUTE);
+    node.taint = OUT_OF_SERVICE;
+    await STEPS['delete the session']();
+    await world.deletePod(pod);
+    await world.time.advance(2 * POLL_MS);
+    expect([held.valid, taken]).toEqual([true, []]);
+    await world.time.advance(SILENCE_MS);
+    expect([held.valid, taken]).toEqual([false, ['lock']]);
+  });
+
+  test.each([
+    ['has expired without a waiter', 0, 40 * MINUTE],
+    ['has a lock delay, after that delay', 10 * MINUTE, 0],
+  ])('frees a lock that %s', async (_, lockDelay, wait) => {
+    const pod = world.process('holder', (await world.pod('holder')).uid, 'main', HALF_AN_HOUR);
+    await world.time.settled(pod.leasehold.lock('x', { lockDelay }).acquire());
+    await evict(await lose(pod));
+    await world.time.advance(wait);
+    node.taint = OUT_OF_SERVICE;
+    await world.deletePod(pod);
+    await world.time.advance(lockDelay + POLL_MS);
+    expect(world.lease('x') !== undefined).toBe(lockDelay > 0);
+    await world.time.advance(SILENCE_MS + 5 * MINUTE);
+    expect(world.lease('x')).toBeUndefined();
+  });
+
+  test('ends the term of a Pod that was deleted before the operator led, and doctor reports the lock', async () => {
+    const standby = world.operator();
+    serveNode(standby);
+    operator.stop();
+    const pod = await lose(await holder('main', HALF_AN_HOUR));
+    node.taint = OUT_OF_SERVICE;
+    await world.deletePod(pod);
+    await world.time.advance(POLL_MS);
+    standby.lead();
+    await world.time.advance(SILENCE_MS);
+    expect(taken).toEqual(['term']);
+    const { snapshot } = await listSnapshot(standby.requests, standby.host, {
+      namespace: 'default',
+    });
+    expect(checkStuck(snapshot)[0]?.remedy).toContain('release x --force');
+  });
+
+  test('is no longer awaited one TTL after the deletion of the Pod', async () => {
+    const pod = await holder('main', HALF_AN_HOUR);
+    await world.time.settled(pod.leasehold.election('without-candidates').acquire());
+    await world.deletePod(await lose(pod));
+    await world.time.advance(32 * MINUTE);
+    expect(nodeReads).toBeGreaterThan(0);
+    nodeReads = 0;
+    await world.time.advance(5 * MINUTE);
+    expect(nodeReads).toBe(0);
+  });
+});
+
+describe('doctor', () => {
+  async function findings() {
+    const person = world.process('person', '');
+    serveNode(person);
+    const { snapshot } = await listSnapshot(person.requests, person.host, { namespace: 'default' });
+    return checkLostNodes(person.requests, snapshot);
+  }
+
+  async function expectProblem(problem: string, ...remedies: string[]): Promise<void> {
+    await world.time.advance(POLL_MS);
+    expect(await findings()).toMatchObject(
+      remedies.map((text) => ({
+        data: { problem },
+        remedy: expect.stringContaining(text) as string,
+      })),
+    );
+    expect(taken).toEqual([]);
+  }
+
+  test('names each step that frees a Pod which tolerates the taint', async () => {
+    const pod = await holder();
+    expect(await findings()).toEqual([]);
+    await markNotReady(await powerOff(pod));
+    node.ready = 'False';
+    await expectProblem('not-tainted', 'kubectl taint node node', OUT_OF_SERVICE);
+    node.taint = OUT_OF_SERVICE;
+    await expectProblem('kubelet-reports', 'shut the node down', 'shut the node down');
+    node.ready = 'Unknown';
+    await expectProblem('not-evicted', 'kubectl delete pod holder', 'kubectl delete pod holder');
+    await world.deletePod(pod);
+    await world.time.advance(POLL_MS);
+    expect(taken.sort()).toEqual(['lock', 'term']);
+    expect(await findings()).toEqual([]);
+  });
+
+  test.each([
+    ['not-located', UNKNOWN_CONTAINER],
+    ['not-freed', ANY_CONTAINER],
+  ])(
+    'reports %s for the container %s, which the operator leaves alone',
+    async (problem, container) => {
+      const pod = await powerOff(await holder(container));
+      node.taint = OUT_OF_SERVICE;
+      await evict(pod);
+      await expectProblem(problem, 'revoke holder-', 'resign leader --force');
+      await world.deletePod(pod);
+      if (container === ANY_CONTAINER) await expectProblem('pod-missing', 'resign leader --force');
+    },
+  );
+
+  test('does not blame a ready node for a silent holder', async () => {
+    await powerOff(await holder());
+    node.ready = 'True';
+    expect(await findings()).toEqual([]);
   });
 });
 

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { checkLostNodes } from '../../../src/admin/doctor/check-lost-nodes.ts';
 import { checkPodLocks } from '../../../src/admin/doctor/check-pod-locks.ts';
 import { readPodEvidence } from '../../../src/admin/doctor/pod-evidence.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
@@ -83,11 +84,16 @@ test('a Pod that was evicted earlier keeps its lock until the taint is set', asy
   expect(world.entries()).toEqual(['next']);
 });
 
-test('a Pod that tolerates the taint keeps its lock until it is deleted', async () => {
+test('a Pod that tolerates the taint keeps its lock until it is deleted, as doctor advises', async () => {
   response = node('Unknown', OUT_OF_SERVICE);
   await markNotReady();
   await world.time.advance(2 * GRACE_MS);
   expect(world.entries()).toEqual(['holder', 'next']);
+  const { snapshot } = await listSnapshot(operator.requests, operator.host, {
+    namespace: 'default',
+  });
+  const [finding] = await checkLostNodes(operator.requests, snapshot);
+  expect(finding?.remedy).toContain('kubectl delete pod holder');
   await world.remove('holder');
   expect(world.entries()).toEqual(['next']);
 });

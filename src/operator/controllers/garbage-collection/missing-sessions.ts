@@ -53,7 +53,8 @@ export class MissingSessions {
         const graceMs = Math.max(ttl * 1_000, known.ttlOf(ref)) + lockDelayOf(entry);
         if (missingMs > graceMs) due.push(id);
       }
-      if (due.length === 0) continue;
+      // A session that was proven dead may be deleted with its Pod before its lock delay has passed.
+      if (due.length === 0 && !this.#context.settler.needsSettling(lock)) continue;
       // If the entries could not be removed from the lock, the next garbage collection tries again.
       if (!(await this.#context.settler.drop(lock, due))) continue;
       for (const id of due) this.#since.delete(`${lock.namespace}/${lock.name}/${id}`);

@@ -4,6 +4,7 @@ import { readNode } from '../../../kube/nodes.ts';
 import { released } from '../../../protocol/election-lease.ts';
 import { microTime, POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { heartbeat, isSession } from '../../../protocol/session-lease.ts';
+import { mapConcurrently } from '../../../util/map-concurrently.ts';
 import type { ObservedPod } from '../../cache/observed-pod.ts';
 import { failFastContext, listLeases, type Context } from '../../context.ts';
 import { leaseOnNode, type LeaseOnNode, type NodeShutdown } from '../../proofs/node-shutdown.ts';
@@ -11,95 +12,139 @@ import { WorkQueue } from '../../work-queue.ts';
 import type { Controller } from '../controller.ts';
 import { endRunsOf } from '../sessions/lost-runs.ts';
 import { isReclaimable, readReclaimPolicy } from '../terms/reclaim-policy.ts';
+import { RELIST_MS, trackLeases, type TrackedLease } from './tracked-leases.ts';
 
 /** The taint does not change a Pod that is already terminating, so the operator polls its Node. */
 const NODE_POLL_MS = 2_000;
-/** The same interval after a failed read, for example without the permission. */
-const NODE_RETRY_MS = 20_000;
+/** The same interval if all Leases have expired, or the Node cannot be read, for example without the permission. */
+const SLOW_POLL_MS = 20_000;
+/** Kubernetes marks the Pods of a lost node one by one. This delay lets them share a list. */
+const BATCH_MS = 1_000;
+const CONCURRENT_READS = 4;
 
-type Location = Pick<ObservedPod, 'namespace' | 'node'>;
+interface LostPod extends ObservedPod {
+  /** When the operator learned of the deletion. */
+  readonly deletedAt?: number;
+}
 
-/** The terminating Pods of one namespace on one lost node. */
-interface Stranded {
+/** The Pods of one namespace whose nodes seem lost. */
+interface LostPods {
   /** By uid. */
-  readonly pods: Map<string, ObservedPod>;
-  /** Their Leases in the last list, and when all of those have expired. Undefined until all Pods were listed. */
-  listed?: { readonly leases: readonly LeaseOnNode[]; readonly until: number } | undefined;
+  readonly pods: Map<string, LostPod>;
+  leases: readonly TrackedLease[];
+  /** When the next list is due. */
+  listAt: number;
 }
 
 /**
  * Ends the sessions and terms on a node with the out-of-service taint, which no kubelet can report. It polls a Node
- * only while a terminating Pod there has a Lease that has not expired.
+ * only while a terminating or recently deleted Pod there has a Lease.
  */
-export class LostNodeController implements Controller<Location> {
+export class LostNodeController implements Controller<string> {
   readonly #context: Context;
-  readonly #stranded = new Map<string, Stranded>();
-  readonly #queue: WorkQueue<Location>;
+  /** By namespace. */
+  readonly #lost = new Map<string, LostPods>();
+  readonly #queue: WorkQueue<string>;
 
   constructor(context: Context) {
     this.#context = context;
-    const namespaceOf = ({ namespace }: Location): string => namespace;
-    this.#queue = new WorkQueue(context, {
+    this.#queue = new WorkQueue<string>(context, {
       controller: 'lost-nodes',
-      namespaceOf,
-      keyOf,
+      namespaceOf: String,
       maxRetries: Infinity,
     });
   }
 
   async run(signal: AbortSignal): Promise<void> {
     const { pods } = this.#context;
-    for (const pod of pods.all()) if (pod.isStranded) this.#add(pod);
+    for (const pod of pods.withDeleted()) if (pod.onLostNode) this.#update(pod);
     pods.subscribe((before, after) => {
-      if (after?.isStranded && !before?.isStranded) this.#add(after);
+      const pod = after ?? before;
+      if (pod && before?.onLostNode !== after?.onLostNode) this.#update(pod);
     }, signal);
-    await this.#queue.run(signal, async ([location]) => {
-      if (location) this.#queue.done(location, await this.reconcile(location, signal));
+    await this.#queue.run(signal, async ([namespace = '']) => {
+      this.#queue.done(namespace, await this.reconcile(namespace, signal));
     });
   }
 
   /** @returns false if a request failed */
-  async reconcile(location: Location, signal: AbortSignal): Promise<boolean> {
-    const stranded = this.#stranded.get(keyOf(location));
-    if (!stranded) return true;
-    const { clock, requests } = this.#context;
-    const pods = new Map(stranded.pods);
+  async reconcile(namespace: string, signal: AbortSignal): Promise<boolean> {
+    const lost = this.#lost.get(namespace);
+    if (!lost) return true;
     // List before the taint: soon after it, Kubernetes deletes the Pods, and with them their sessions.
-    if (clock.now() >= (stranded.listed?.until ?? 0)) {
-      const leases = await this.#list(location.namespace, pods, signal);
-      if (!leases) return false;
-      // A Pod that was added meanwhile has queued another reconcile.
-      if (stranded.pods.size > pods.size) return true;
-      if (leases.length === 0) {
-        this.#stranded.delete(keyOf(location));
-        return true;
-      }
-      const until = clock.now() + Math.max(...leases.map(({ expiresInMs }) => expiresInMs));
-      stranded.listed = { leases, until };
-    }
-    const earlier = stranded.listed?.leases ?? [];
-    const node = await readNode(requests, location.node);
-    if (node?.isOutOfService) {
-      const current = await this.#list(location.namespace, pods, signal);
-      if (!current) return false;
-      const uids = new Set(current.map(({ lease }) => lease.metadata.uid));
-      const missing = earlier.filter(({ lease }) => !uids.has(lease.metadata.uid));
-      const dead = [...current, ...missing].filter(({ isSilent }) => isSilent);
-      let isDone = true;
-      for (const one of dead) isDone = !signal.aborted && (await this.#end(one)) && isDone;
-      if (!isDone) return false;
-      stranded.listed = undefined;
-    }
-    this.#queue.addAfter(location, node ? NODE_POLL_MS : NODE_RETRY_MS);
-    return true;
+    const isDue = this.#context.clock.now() >= lost.listAt;
+    if (isDue && !(await this.#refresh(namespace, lost, signal))) return false;
+    if (lost.pods.size === 0) this.#lost.delete(namespace);
+    const stranded = lost.leases.filter(
+      ({ proof }) => lost.pods.get(proof.podUid)?.onLostNode === 'stranded',
+    );
+    const shutDown = await this.#pollNodes(namespace, stranded);
+    if (shutDown.size === 0) return true;
+    if (!(await this.#refresh(namespace, lost, signal))) return false;
+    const dead = lost.leases.filter(
+      ({ proof, isSilent }) => isSilent && shutDown.has(proof.podUid),
+    );
+    const ended = new Set<TrackedLease>();
+    for (const one of dead) if (!signal.aborted && (await this.#end(one))) ended.add(one);
+    lost.leases = lost.leases.filter((one) => !ended.has(one));
+    // The next list finds a Lease that was renewed instead of ended, and drops the Pods that have none left.
+    if (ended.size > 0) lost.listAt = 0;
+    return ended.size === dead.length;
   }
 
-  #add(pod: ObservedPod): void {
-    const stranded: Stranded = this.#stranded.get(keyOf(pod)) ?? { pods: new Map() };
-    this.#stranded.set(keyOf(pod), stranded);
-    stranded.pods.set(pod.uid, pod);
-    stranded.listed = undefined;
-    this.#queue.add(pod);
+  #update(pod: ObservedPod): void {
+    const { pods, clock } = this.#context;
+    const { namespace, uid } = pod;
+    const lost: LostPods = this.#lost.get(namespace) ?? { pods: new Map(), leases: [], listAt: 0 };
+    this.#lost.set(namespace, lost);
+    const latest: LostPod = pods.get(uid)
+      ? pod
+      : { ...pod, onLostNode: 'stranded', deletedAt: clock.now() };
+    if (latest.onLostNode) {
+      lost.pods.set(uid, latest);
+      lost.listAt = 0;
+    } else lost.pods.delete(uid);
+    if (latest.onLostNode === 'stranded') this.#queue.add(namespace);
+    else this.#queue.addAfter(namespace, BATCH_MS);
+  }
+
+  /** Reads the Nodes of these Leases, and schedules the next poll. Returns the uids of the Pods that are shut down. */
+  async #pollNodes(namespace: string, stranded: readonly LeaseOnNode[]): Promise<Set<string>> {
+    const shutDown = new Set<string>();
+    const byNode = Map.groupBy(stranded, ({ proof }) => proof.node);
+    await mapConcurrently([...byNode], CONCURRENT_READS, async ([name, leases]) => {
+      const node = await readNode(this.#context.requests, name);
+      if (node?.isOutOfService) {
+        for (const { proof } of leases) shutDown.add(proof.podUid);
+      }
+      const isUrgent = node && leases.some(({ isExpired }) => !isExpired);
+      this.#queue.addAfter(namespace, isUrgent ? NODE_POLL_MS : SLOW_POLL_MS);
+    });
+    return shutDown;
+  }
+
+  /** Lists the Leases again, and forgets the Pods that have none. Returns false if a request failed. */
+  async #refresh(namespace: string, lost: LostPods, signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#context;
+    const pods = new Map(lost.pods);
+    // Set before the list, because a Pod that changes meanwhile resets it.
+    lost.listAt = clock.now() + RELIST_MS;
+    const listed = await this.#list(namespace, pods, signal);
+    if (!listed) {
+      lost.listAt = 0;
+      return false;
+    }
+    const now = clock.now();
+    lost.leases = trackLeases(lost.leases, listed, now).filter(({ proof, ttlMs }) => {
+      const pod = pods.get(proof.podUid);
+      // An election without candidates names its deleted Pod for ever.
+      return pod && now - (pod.deletedAt ?? now) < ttlMs;
+    });
+    const holding = new Set(lost.leases.map(({ proof }) => proof.podUid));
+    for (const [uid, pod] of pods) {
+      if (!holding.has(uid) && lost.pods.get(uid) === pod) lost.pods.delete(uid);
+    }
+    return true;
   }
 
   /** Lists the live sessions and terms of these Pods. Returns undefined if a request failed. */
@@ -154,7 +199,7 @@ export class LostNodeController implements Controller<Location> {
     const startedAt = clock.now();
     const { kind } = await revokeIf(failFastContext(apiOf(namespace), clock), lease, isUnchanged);
     if (kind === 'revived' || kind === 'foreign') return true;
-    if (kind === 'revoked') {
+    if (kind === 'revoked' || (kind === 'gone' && !settler.isKnownDead(session))) {
       report({
         type: 'revoked',
         session,
@@ -163,7 +208,7 @@ export class LostNodeController implements Controller<Location> {
         tookMs: clock.now() - startedAt,
       });
     }
-    settler.markDead(session, undefined);
+    settler.markDead(session, proof);
     const isSettled = await settler.settleLocksOf(session);
     await endRunsOf(this.#context, session);
     return isSettled;
@@ -195,8 +240,4 @@ export class LostNodeController implements Controller<Location> {
       tookMs: clock.now() - startedAt,
     });
   }
-}
-
-function keyOf({ namespace, node }: Location): string {
-  return `${namespace}/${node}`;
 }

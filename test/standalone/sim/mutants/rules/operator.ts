@@ -316,8 +316,25 @@ export const operator: Rules = {
     without:
       'A Pod that tolerates the taint restarts with its node, and its new session is revoked.',
     file: 'src/operator/cache/observed-pod.ts',
-    find: "isTerminating && node !== ''",
-    replace: "node !== ''",
+    find: "isTerminating ? 'stranded' : 'unreachable'",
+    replace: "'stranded'",
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+  },
+  'taint-ends-deleted-sessions-at-once': {
+    rule: 'they count from the first list without it',
+    without:
+      'A wrong taint takes the locks of a process that has not yet noticed the deletion of its session.',
+    file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
+    find: 'now - missingSince > timeToRenew(lease, ttlMs)',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+  },
+  'taint-trusts-an-old-silence': {
+    rule: 'unless a list at most 90 s earlier has shown that silence',
+    without: 'A wrong taint takes the locks of a process that has resumed its renewals.',
+    file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
+    find: 'missingSince - listedAt <= MAX_LIST_AGE_MS',
+    replace: 'true',
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
   'taint-ends-renewing-sessions': {
