@@ -212,12 +212,12 @@ networkPolicy:
     ports: [443, 6443]
 
 flowControl:
-  # Gives the Lease requests of ServiceAccounts their own API Priority and Fairness level, so that other load does not
-  # delay renewals: `docs/operations/sizing.md`.
+  # Gives the Lease requests of ServiceAccounts two API Priority and Fairness levels, so that other load does not
+  # delay renewals and handovers: `docs/operations/sizing.md`.
   enabled: false
-  # Concurrency shares of that priority level. By default, all other levels together have about 250.
+  # Concurrency shares of each of these levels. By default, all other levels together have about 250.
   concurrencyShares: 20
-  # Precedence of the FlowSchema. Lower numbers match first, and the built-in `service-accounts` has 9000.
+  # Precedence of the FlowSchemas. Lower numbers match first, and the built-in `service-accounts` has 9000.
   matchingPrecedence: 1000
 
 # Creates the Pods of `helm test`.

@@ -1,9 +1,15 @@
-{{- with .Values.flowControl }}
-{{- if .enabled }}
+{{- /*
+Renewals have a priority level of their own. Handovers and failovers also need watches and lists, which can be large, and
+a FlowSchema cannot tell the watch of one Lease from that of a namespace. So these get a second level.
+*/}}
+{{- $values := .Values.flowControl }}
+{{- if $values.enabled }}
+{{- range $suffix := list "" "-handover" }}
+---
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
-  name: {{ include "leasehold.uniqueName" (list $ "") | quote }}
+  name: {{ include "leasehold.uniqueName" (list $ $suffix) | quote }}
   {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" $ | nindent 4 }}
@@ -11,7 +17,7 @@ metadata:
 spec:
   type: Limited
   limited:
-    nominalConcurrencyShares: {{ int64 .concurrencyShares }}
+    nominalConcurrencyShares: {{ int64 $values.concurrencyShares }}
     # What is not used is lent to others, and taken back when it is needed.
     lendablePercent: 75
     limitResponse:
@@ -24,15 +30,15 @@ spec:
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
-  name: {{ include "leasehold.uniqueName" (list $ "") | quote }}
+  name: {{ include "leasehold.uniqueName" (list $ $suffix) | quote }}
   {{- include "leasehold.annotations" (list $ nil) }}
   labels:
     {{- include "leasehold.labels" $ | nindent 4 }}
     app.kubernetes.io/component: flow-control
 spec:
-  matchingPrecedence: {{ int64 .matchingPrecedence }}
+  matchingPrecedence: {{ int64 $values.matchingPrecedence }}
   priorityLevelConfiguration:
-    name: {{ include "leasehold.uniqueName" (list $ "") | quote }}
+    name: {{ include "leasehold.uniqueName" (list $ $suffix) | quote }}
   # One service account in a loop keeps itself waiting, not the others.
   distinguisherMethod:
     type: ByUser
@@ -42,10 +48,41 @@ spec:
           group:
             name: system:serviceaccounts
       resourceRules:
-        # Neither list nor watch: these are big, and no lock waits for them.
+    {{- if not $suffix }}
         - apiGroups: [coordination.k8s.io]
           resources: [leases]
           verbs: [get, create, update, patch, delete]
           namespaces: ['*']
+    {{- else }}
+        # A waiter learns of its grant by a watch.
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [watch]
+          namespaces: ['*']
+        # A client reviews its permissions when it connects.
+        - apiGroups: [authorization.k8s.io]
+          resources: [selfsubjectrulesreviews, selfsubjectaccessreviews]
+          verbs: [create]
+          clusterScope: true
+    {{- if $.Values.operator.enabled }}
+    # The operator finds dead holders, and ungates Pods.
+    - subjects:
+        - kind: ServiceAccount
+          serviceAccount:
+            name: {{ include "leasehold.operatorAccount" $ | quote }}
+            namespace: {{ include "leasehold.namespace" $ | quote }}
+      resourceRules:
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [list, watch]
+          namespaces: ['*']
+          clusterScope: true
+        - apiGroups: ['', batch, authorization.k8s.io]
+          resources: [pods, namespaces, nodes, jobs, jobs/status, subjectaccessreviews]
+          verbs: ['*']
+          namespaces: ['*']
+          clusterScope: true
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}
