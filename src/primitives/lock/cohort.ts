@@ -335,8 +335,8 @@ export class Cohort implements Granter {
     this.#cancelLinger();
     const acquiring: PendingAcquisition = { weight, cancellation: new AbortController() };
     this.#acquiring = acquiring;
-    acquiring.over = this.#track(
-      inBackground(this.#clock, () => this.#acquire(acquiring, data, releasing)),
+    acquiring.over = inBackground(this.#clock, () =>
+      this.#track(this.#acquire(acquiring, data, releasing)),
     );
   }
 

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { isAborted, unlessAborted } from '../../util/abort.ts';
-import { pause, type Clock } from '../../util/clock.ts';
+import { inBackground, pause, type Clock } from '../../util/clock.ts';
 import { atMostOf, secondsHintSuffix, limitOf } from '../../util/duration.ts';
 import { invalid, isError, LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
@@ -252,7 +252,8 @@ function prepareCall(
 /** Waits until `cleanup` has released a lock or removed a queue entry, but for at most `LEAVE_MS`. */
 export async function waitForCleanup(clock: Clock, cleanup: Promise<unknown>): Promise<void> {
   const over = new AbortController();
-  void cleanup.finally(() => over.abort());
+  // The cleanup may take as long as an outage, and must not keep the caller's async context.
+  void inBackground(clock, () => cleanup.finally(() => over.abort()));
   await pause(clock, LEAVE_MS, over.signal);
 }
 
