@@ -32,7 +32,7 @@ it('the version check fails after a change of package.json alone, and its remedy
 
   expect(run().status).toBe(0);
   expect(run('--check').stderr.trim().split('\n')).toEqual([
-    'CHANGELOG.md needs the heading "## 7.8.9"',
+    'the first heading of CHANGELOG.md must be "## 7.8.9"',
     'SECURITY.md must say that 7.8.x is supported',
   ]);
   // The version of a dependency may contain ours.
@@ -40,6 +40,11 @@ it('the version check fails after a change of package.json alone, and its remedy
     (file) => !['CHANGELOG.md', 'package.json', 'package-lock.json'].includes(file),
   );
   expect(others.filter((file) => read(file).includes(VERSION))).toEqual([]);
+
+  writeFileSync(join(directory(), 'CHANGELOG.md'), '## Unreleased\n\n## 7.8.9\n');
+  expect(run('--check').stderr).toContain('the first heading');
+  writeFileSync(join(directory(), 'package.json'), '{ "version": "0.4.0" }');
+  expect(run('--check').stderr).toContain('0.4.0 is released');
 });
 
 it.each([

@@ -142,7 +142,13 @@ describe('the remedy ends the problem of', () => {
       });
       const [stop, ...removal] = problem('holder-unreadable').remedy;
       if (end === 'is killed') world.a.crash();
-      await expectCure(end === 'closes' ? [stop] : removal);
+      expect(await world.time.settled(outcomeOf(world.c.acquire('x')))).toBe('UNREADABLE_RECORD');
+      expect(granted).toEqual([]);
+      await apply(end === 'closes' ? [stop] : removal);
+      // The earlier wait has failed with the same error.
+      await wait(world.b);
+      expect(granted).toEqual(['b']);
+      expect(problemsOf()).toEqual([]);
     },
   );
 
