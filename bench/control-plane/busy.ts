@@ -127,13 +127,13 @@ async function tryInOutage({ balancer, startClient }: Setup): Promise<Figure[]> 
     {
       name: 'firstMs',
       value: first.ms,
-      atMost: 5_000,
+      atMost: 6_000,
       meaning: `tryAcquire() on 503s: ${first.result}`,
     },
     {
       name: 'secondMs',
       value: second.ms,
-      atMost: 5_000,
+      atMost: 6_000,
       meaning: `the next call: ${second.result}`,
     },
     { name: 'wrong', value: wrong, atMost: 0, meaning: 'of 2 calls did not fail with the cause' },

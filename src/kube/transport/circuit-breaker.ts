@@ -155,10 +155,14 @@ export class CircuitBreaker implements Requests {
     const { signal } = probing;
     const delay = this.#probedAt + MIN_PROBE_INTERVAL_MS - this.#clock.now();
     if (delay > 0) await pause(this.#clock, delay, signal);
-    for (let isHedge = false; !signal.aborted; isHedge = true) {
-      void this.#probe(probing, isHedge);
+    const first = { isInFlight: true };
+    void this.#probe(probing, false).then(() => (first.isInFlight = false));
+    for (;;) {
       await pause(this.#clock, this.#backoff.next(), signal);
-      if (this.#waiting.size === 0 && !this.#monitor.hasOverdue) probing.abort();
+      if (signal.aborted) break;
+      // A process that only renews sends no further probes: they would compete with its renewals after the outage.
+      if (this.#waiting.size > 0 || this.#monitor.hasOverdueCalls) void this.#probe(probing, true);
+      else if (!first.isInFlight) probing.abort();
     }
     this.#probing = undefined;
   }

@@ -41,8 +41,9 @@ export class ConnectionMonitor {
     this.#onOverdue = onOverdue;
   }
 
-  get hasOverdue(): boolean {
-    return this.#overdue.size > 0;
+  /** Whether a request is overdue that its caller does not hedge. */
+  get hasOverdueCalls(): boolean {
+    return [...this.#overdue].some(({ request }) => !request.isRetriedByCaller);
   }
 
   request<T>(request: KubeRequest): Promise<Outcome<T>> {

@@ -97,6 +97,13 @@ describe.each(OUTAGES)('during an outage with %s', (_, fault) => {
   });
 });
 
+it('a process that only renews sends a single probe during an outage', async () => {
+  const { world, time, a } = await start();
+  await time.advance(2_000);
+  await world.outage(a, MINUTE);
+  expect(world.requests.filter(on('a', 'get', 'leasehold-probe'))).toHaveLength(1);
+});
+
 it('a process that only reads sends only probes during an outage', async () => {
   const { world, time, b } = await start();
   world.injectEach(on('b'), UNAVAILABLE);
