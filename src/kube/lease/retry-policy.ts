@@ -211,6 +211,8 @@ export class RetryPolicy {
   #report(error: LeaseholdError, { reportedAt }: FailureHistory): void {
     const { api, deps } = this.#source;
     const now = deps.clock.now();
+    // Until a stack trace is converted to text, it keeps the caller's async context in memory.
+    error.stack = String(error.stack);
     api.recentErrors.set(this.#options.key, { error, at: now });
     const [first = this.#options.key] = api.recentErrors.keys();
     if (api.recentErrors.size > MAX_RECENT_ERRORS) api.recentErrors.delete(first);

@@ -62,19 +62,22 @@ it.for(['with', 'without'])(
   },
 );
 
-it('a call whose write is in doubt does not keep its async context during the cleanup', async () => {
-  const { proxy, client } = await behindProxy();
-  await client.lock('long').acquire();
-  proxy.strand();
-  const store = new WeakRef({});
-  const call = () =>
-    client
-      .lock('x')
-      .acquire(SHORT)
-      .catch(() => proxy.cut());
-  await new AsyncLocalStorage().run(store.deref(), call);
-  await expect.poll(() => isCollected(store)).toBe(true);
-});
+it.for(['strand', 'cut'] as const)(
+  'a call whose write is in doubt (%s) does not keep its async context',
+  async (fault) => {
+    const { proxy, client } = await behindProxy();
+    await client.lock('long').acquire();
+    proxy[fault]();
+    const store = new WeakRef({});
+    const call = () =>
+      client
+        .lock('x')
+        .acquire({ timeout: '500ms' })
+        .catch(() => proxy.cut());
+    await new AsyncLocalStorage().run(store.deref(), call);
+    await expect.poll(() => isCollected(store)).toBe(true);
+  },
+);
 
 it('after dropping its connections, a transport uses no dead one for requests or HTTP/2 watches', async () => {
   const { proxy, transport } = await behindProxy();
