@@ -102,6 +102,8 @@ describe('the release of a busy lock', () => {
   ])('does not write a Lease that gets %s meanwhile', async (_, metadata, spec) => {
     const { world, next, releaseDuring } = await busyLock();
     next.catch(() => undefined);
+    // A running waiter would leave the queue, which alone makes the patch fail.
+    world.c.host.pause();
     const holders = world.holders('x');
     await releaseDuring(() => world.store.editByHand('x', metadata, spec));
     expect(world.holders('x')).toEqual(holders);
