@@ -157,7 +157,7 @@ export const death: Rules = {
         `,
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/virtual/short-waits.test.ts' },
   },
   'dead-for-good': {
     rule: 'A death counts until an hour after the lock-delay; then the session is observed again',
