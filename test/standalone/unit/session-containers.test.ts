@@ -42,11 +42,11 @@ describe('a session that names no container', () => {
   });
 });
 
-it('a session on a lost node needs no proof once it has expired', () => {
+it('a session on a lost node still gets a proof after it has expired', () => {
   const managedFields = [{ time: RENEWED, fieldsV1: { 'f:spec': { 'f:renewTime': {} } } }];
   const stored = { ...session, metadata: { ...session.metadata, managedFields } };
   const pods = new Map([['uid', podRunningSince('05')]]);
   const after = (ms: number) => leaseOnNode(stored, pods, Date.parse(RENEWED) + ms);
-  expect(after(299_000)).toMatchObject({ isSilent: true, expiresInMs: 1_000 });
-  expect(after(300_000)).toBeUndefined();
+  expect(after(299_000)).toMatchObject({ isSilent: true, isExpired: false });
+  expect(after(300_000)).toMatchObject({ isSilent: true, isExpired: true });
 });
