@@ -18,6 +18,8 @@ import { handOver, hasEntry, removeEntries, writeSettlement } from './writes.ts'
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
+/** A release without a response is hedged once after this time, because it may have been lost as an outage ended. */
+const HEDGE_AFTER_MS = 2_000;
 
 interface ReleaseOptions {
   /** If given, the release is retried at a low rate until this signal aborts, even though the session is lost. */
@@ -55,9 +57,8 @@ export async function release(
       const record = recordIn(lease);
       if (!record) return { result: 'gone' };
       if (!hasEntry(lease, id)) return { result: 'absent' };
-      const { rejections } = backoff;
       return {
-        write: () => writeRelease(target, attempt, record, rejections, rejoin),
+        write: () => writeRelease(target, attempt, record, backoff, rejoin),
         done: (body) => (body === 'absent' ? body : 'gone'),
       };
     });
@@ -118,6 +119,8 @@ export async function removeStaleEntry(
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
+  /** How long the next write may go without a response. */
+  timeoutMs = HEDGE_AFTER_MS;
   readonly #target: LockTarget;
   #reporter: RetryPolicy | undefined;
   readonly #backoff: ExponentialBackoff;
@@ -160,7 +163,7 @@ async function writeRelease(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
-  rejections: number,
+  backoff: ReleaseBackoff,
   rejoin: Rejoin | undefined,
 ): Promise<Outcome<unknown>> {
   const { deaths, deps, labelPolicy } = target.context;
@@ -171,12 +174,13 @@ async function writeRelease(
     mayLabel: labelPolicy.isAllowed,
     mayRejoin: rejoin?.isPossible(record) ?? false,
     hasRejoinFailed: rejoin?.hasFailed ?? false,
-    rejections,
+    rejections: backoff.rejections,
   });
   const outcome = await untilReleased(
     target,
     attempt,
     record,
+    backoff,
     send(target, attempt, record, plan, rejoin),
   );
   if (plan.labels) labelPolicy.record(outcome);
@@ -189,20 +193,22 @@ async function writeRelease(
 }
 
 /**
- * Waits for the response to a release, or until the record shows the entry as `absent`. With any TTL, the release is
- * repeated as early as with the default one. The first write stays open, because it may only be slow.
+ * Waits for the response to a release, or until the record shows the entry as `absent`. The wait does not grow
+ * with the TTL. The first write stays open, because it may only be slow.
  */
 async function untilReleased(
   { context, view }: LockTarget,
   { id, session }: Attempt,
   { version }: LockRecord,
+  backoff: ReleaseBackoff,
   response: Promise<Outcome<unknown>>,
 ): Promise<Outcome<unknown>> {
   const { clock } = context.deps;
   const { promise, resolve, reject } = Promise.withResolvers<Outcome<unknown>>();
-  const cancel = clock.schedule(Math.max(WRITE_TIMEOUT_MS, 2 * session.latencyMs), () =>
-    resolve(noResponse(new Error('the release is overdue'))),
-  );
+  const cancel = clock.schedule(Math.max(backoff.timeoutMs, 2 * session.latencyMs), () => {
+    backoff.timeoutMs = WRITE_TIMEOUT_MS;
+    resolve(noResponse(new Error('the release is overdue')));
+  });
   response.then(resolve, reject);
   return unlessObserved(view, clock, promise, () => {
     const state = view.state();

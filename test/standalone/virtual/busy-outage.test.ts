@@ -200,13 +200,20 @@ describe('with a TTL of 5 minutes', () => {
     );
   });
 
-  it('a lost release is repeated as early as with the default TTL', async () => {
+  it('a lost release is repeated after 2 s', async () => {
     const { world, time, held } = await start();
     const heal = world.injectEach(on('a', 'remove'), { kind: 'lose-request' });
     const released = held.release();
     await time.advance(100);
     heal();
-    expect((await world.timed(released)).took).toBeLessThan(7_600);
+    expect((await world.timed(released)).took).toBeLessThan(2_100);
+  });
+
+  it('a slow release is hedged once', async () => {
+    const { world, time, held } = await start();
+    world.injectEach(on('a', 'remove'), { kind: 'slow', there: 7_000, back: 1 });
+    await time.settled(held.release());
+    expect(world.requests.filter(on('a', 'remove', 'long'))).toHaveLength(2);
   });
 
   it('writes that suddenly take 20 s still acquire and release a lock', async () => {
