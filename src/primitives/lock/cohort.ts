@@ -1,7 +1,6 @@
-import { linked, rejectOnAbort } from '../../util/abort.ts';
+import { linked } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
-import type { Mode } from '../../protocol/mode.ts';
 import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { acquire } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -10,9 +9,10 @@ import { heldBy, describeLocalHold } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
-import { abortWhenFailing, BlockedTries, type LocalUse } from './pending-tries.ts';
+import { PendingTries, type LocalUse } from './pending-tries.ts';
 import { Rejoin, type Rejoined } from './rejoin.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
+import { SHARING, type Sharing } from './sharing.ts';
 import { tryOnce } from './try-once.ts';
 import {
   currentCaller,
@@ -30,38 +30,6 @@ import { checkBlockers } from './wait-monitor.ts';
 const WATCH_LINGERS_MS = 5_000;
 /** After a rejoin has failed, typically by a conflict with other joins, the process joins separately for this long. */
 const REJOIN_BACKOFF_MS = 10_000;
-
-/**
- * The rules by which several callers in one process share a holder entry (the process's annotation in the lock's
- * Lease). Sharing an existing entry needs no API request.
- */
-interface Sharing {
-  /**
-   * Whether another caller may hold the lock through this entry. `isNew` is true if the caller was already waiting when
-   * the entry was granted.
-   */
-  mayJoin(entry: HolderEntry, isNew: boolean): boolean;
-  /** Whether the process may request a second holder entry for this lock while it still has the first. */
-  readonly mayAcquireMore: boolean;
-}
-
-const SHARING: Readonly<Record<Mode, Sharing>> = {
-  /** Callers take turns: only one uses the entry at a time. */
-  exclusive: {
-    mayJoin: (entry) => entry.holds.size === 0 && entry.mayBeHandedOver,
-    mayAcquireMore: false,
-  },
-  /**
-   * All readers that were waiting share the new holder entry. Later readers share it only while no other process waits,
-   * so that writers do not starve.
-   */
-  shared: {
-    mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
-    mayAcquireMore: true,
-  },
-  /** Semaphore callers never share a holder entry: each entry holds the permits of a single caller. */
-  permit: { mayJoin: () => false, mayAcquireMore: true },
-};
 
 /** The running acquisition, on behalf of the first caller in the local queue. */
 interface PendingAcquisition {
@@ -106,7 +74,7 @@ export class Cohort implements Granter {
    * acquisition of an exclusive lock at a time.
    */
   #tryCancellation: AbortController | undefined;
-  readonly #blockedTries: BlockedTries;
+  readonly #tries: PendingTries;
   /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
   /** How many of those operations remove a stale entry. They wait for two TTLs, and do not need the watch. */
@@ -123,7 +91,7 @@ export class Cohort implements Granter {
     this.target = target;
     this.#sharing = SHARING[target.spec.mode];
     this.#onIdle = onIdle;
-    this.#blockedTries = new BlockedTries(target, () => this.#use);
+    this.#tries = new PendingTries(target, () => this.#use, this.#closing.signal);
   }
 
   errorSince(moment: number): LeaseholdError | undefined {
@@ -169,36 +137,7 @@ export class Cohort implements Granter {
     const open = [...this.#entries].find((entry) => this.#mayJoin(entry) && entry.isOpen);
     if (open) return open.createHold(this, caller, 'local');
     if (this.#use === 'holding') return undefined;
-    const { context, name } = this.target;
-    // Errors of renewals do not hold up a try. Those of creating a session do, if the try waits for that acquisition.
-    const keys = this.#use === 'none' ? [name.lease] : undefined;
-    const failing = abortWhenFailing(this.#clock, () =>
-      recentErrorOf(context, name.lease, caller.since, keys),
-    );
-    const { signal: stop, unlink } = linked([this.#closing.signal, failing.signal, signal]);
-    const trying = this.#tryInTurn(caller, stop);
-    try {
-      return await rejectOnAbort(trying, failing.signal);
-    } catch (error) {
-      trying.then(
-        (late) => late?.release(),
-        () => undefined,
-      );
-      throw this.#closing.signal.aborted && !signal?.aborted ? closed() : error;
-    } finally {
-      failing.cancel();
-      unlink();
-    }
-  }
-
-  async #tryInTurn(caller: Caller, signal: AbortSignal): Promise<Held | undefined> {
-    for (;;) {
-      signal.throwIfAborted();
-      if (this.#use === 'none') {
-        const result = await this.#try(caller, signal);
-        if (result !== 'preempted') return result;
-      } else if (await this.#blockedTries.isTaken(signal)) return undefined;
-    }
+    return this.#tries.run(caller.since, signal, (stop) => this.#try(caller, stop));
   }
 
   async #try(caller: Caller, signal: AbortSignal): Promise<Held | 'preempted' | undefined> {
@@ -210,7 +149,7 @@ export class Cohort implements Granter {
       const target = this.#targetFor(caller.weight);
       const trying = tryOnce(target, stop, caller.data, (own) => (attempt = own));
       const grant = await this.#track(trying);
-      this.#blockedTries.settleAll(true);
+      this.#tries.settleAll(true);
       return grant && this.#addEntry(target, grant).createHold(this, caller, grant.how);
     } catch (error) {
       if (!tryCancellation.signal.aborted) throw error;
@@ -327,7 +266,7 @@ export class Cohort implements Granter {
     } else if (!this.#tryCancellation && !this.#blockingEntry) {
       this.#startAcquisition(first);
     }
-    this.#blockedTries.update();
+    this.#tries.update();
   }
 
   /** @param releasing - resolves when the release that rejoins the queue has ended */

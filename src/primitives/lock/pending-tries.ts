@@ -1,6 +1,9 @@
+import { linked, rejectOnAbort } from '../../util/abort.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { LeaseholdError } from '../../util/errors.ts';
+import { closed, type LeaseholdError } from '../../util/errors.ts';
+import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import type { LockTarget } from './context.ts';
+import type { Held } from './held.ts';
 
 /** A try outlasts the replacement of dead connections, and fails as late as on a lock server. */
 const FAIL_AFTER_MS = 5_000;
@@ -28,22 +31,61 @@ export function abortWhenFailing(
 /** What this process is doing with an exclusive lock. */
 export type LocalUse = 'none' | 'acquiring' | 'holding' | 'releasing';
 
+/** Tries once. A try is preempted when a caller of this process starts to wait for the same exclusive lock. */
+type Try = (signal: AbortSignal) => Promise<Held | 'preempted' | undefined>;
+
 /**
- * The tries that cannot start, because this process is acquiring or releasing the same exclusive lock. That alone does
- * not show that the lock is taken, so they wait for evidence or for their turn.
+ * The tries of one process for one lock. None can start while the process is acquiring or releasing the same exclusive
+ * lock. That alone does not show that the lock is taken, so they wait for evidence or for their turn.
  */
-export class BlockedTries {
+export class PendingTries {
   readonly #target: LockTarget;
   readonly #use: () => LocalUse;
+  readonly #closing: AbortSignal;
   readonly #waiting = new Set<(isTaken: boolean) => void>();
 
-  constructor(target: LockTarget, use: () => LocalUse) {
+  constructor(target: LockTarget, use: () => LocalUse, closing: AbortSignal) {
     this.#target = target;
     this.#use = use;
+    this.#closing = closing;
+  }
+
+  /** @param since - when the call began; earlier errors do not fail it */
+  async run(since: number, signal: AbortSignal | undefined, once: Try): Promise<Held | undefined> {
+    const { context, name } = this.#target;
+    // Errors of renewals do not hold up a try. Those of creating a session do, if the try waits for that acquisition.
+    const keys = this.#use() === 'none' ? [name.lease] : undefined;
+    const failing = abortWhenFailing(context.deps.clock, () =>
+      recentErrorOf(context, name.lease, since, keys),
+    );
+    const { signal: stop, unlink } = linked([this.#closing, failing.signal, signal]);
+    const trying = this.#tryInTurn(once, stop);
+    try {
+      return await rejectOnAbort(trying, failing.signal);
+    } catch (error) {
+      trying.then(
+        (late) => late?.release(),
+        () => undefined,
+      );
+      throw this.#closing.aborted && !signal?.aborted ? closed() : error;
+    } finally {
+      failing.cancel();
+      unlink();
+    }
+  }
+
+  async #tryInTurn(once: Try, signal: AbortSignal): Promise<Held | undefined> {
+    for (;;) {
+      signal.throwIfAborted();
+      if (this.#use() === 'none') {
+        const result = await once(signal);
+        if (result !== 'preempted') return result;
+      } else if (await this.#isTaken(signal)) return undefined;
+    }
   }
 
   /** Resolves with true if the lock is taken, and with false when the try may start or `signal` has aborted. */
-  isTaken(signal: AbortSignal): Promise<boolean> {
+  #isTaken(signal: AbortSignal): Promise<boolean> {
     const { view } = this.#target;
     if (this.#use() === 'holding' || (view.watching && this.#isTakenByRecord()))
       return Promise.resolve(true);

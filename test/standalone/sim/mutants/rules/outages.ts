@@ -65,8 +65,8 @@ export const outages: Rules = {
   'taken-without-evidence': {
     rule: 'A try reports the lock as taken only if',
     without: 'During an outage, a second try reports a free lock as taken.',
-    file: 'src/primitives/lock/cohort.ts',
-    find: 'await this.#blockedTries.isTaken(signal)',
+    file: 'src/primitives/lock/pending-tries.ts',
+    find: 'await this.#isTaken(signal)',
     replace: 'true',
     shownBy,
   },
