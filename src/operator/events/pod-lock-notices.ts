@@ -1,8 +1,8 @@
 import type { EventSubject, Notice } from '../../kube/kubernetes-events.ts';
-import { MAX_JOB_IDLE_MS } from '../../protocol/pod-lock/release-rules.ts';
+import { MAX_JOB_IDLE_MS, type PodReleaseReason } from '../../protocol/pod-lock/release-rules.ts';
 import { spanText } from '../../util/duration.ts';
 import { textOf } from '../../util/errors.ts';
-import type { NamespacedPod, PodReleaseReason, Report } from './report.ts';
+import type { NamespacedPod, Report } from './report.ts';
 
 const RELEASE_TEXTS: Readonly<Record<PodReleaseReason, string | undefined>> = {
   // The normal case needs no explanation.

@@ -4,6 +4,7 @@ import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { LockingJob } from '../../protocol/pod-lock/job.ts';
+import type { PodReleaseReason } from '../../protocol/pod-lock/release-rules.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
 import type { TermEnd } from '../proofs/term-end.ts';
 import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
@@ -17,22 +18,6 @@ export interface PodRef {
 export interface NamespacedPod extends PodRef {
   readonly namespace: string;
 }
-
-/**
- * Why the operator released a Pod's lock. `ended`: none of the Pod's containers runs. `unconfirmed`: the Pod is missing
- * or in a terminal phase, and its grace period has passed. The kubelet has not confirmed that the containers have
- * exited. `copied`: the entry was copied from a lock in another namespace. `out-of-service`: a taint states that the
- * Pod's node is shut down. `job-idle`: the Pod has ended, and its unfinished Job has started no other Pod in time.
- */
-export type PodReleaseReason =
-  | 'ended'
-  | 'ready'
-  | 'exited'
-  | 'at-most'
-  | 'unconfirmed'
-  | 'copied'
-  | 'out-of-service'
-  | 'job-idle';
 
 /** Identifies a lock, and a Pod that requests the lock through its label. `namespace` is the lock's namespace. */
 interface PodLockRef extends Omit<LockRef, 'lockUid'> {

@@ -35,7 +35,7 @@ export function jobHolds(record: LockRecord | undefined): JobHold[] {
 /** Whether the Pod belongs to this hold, and is not a holder yet. */
 export function mayJoin(
   record: LockRecord,
-  { entries: [sibling] }: JobHold,
+  { entries: [sibling] }: Pick<JobHold, 'entries'>,
   pod: WaitingPod,
 ): boolean {
   return (

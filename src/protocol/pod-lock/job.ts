@@ -15,14 +15,17 @@ export interface OwnerRef {
   readonly uid: string;
 }
 
-/** The fields of a Job that matter for its lock. */
-export interface LockingJob extends OwnerRef {
+export interface JobName extends OwnerRef {
   readonly namespace: string;
+}
+
+/** The fields of a Job that matter for its lock. */
+export interface LockingJob extends JobName {
   readonly resourceVersion: string;
   readonly parallelism: number;
   readonly conditions: readonly Json[];
-  /** False if the Job is finishing, finished, suspended or being deleted. */
-  readonly isActive: boolean;
+  /** Only an `active` Job creates Pods. `finishing` includes a Job that has finished. */
+  readonly state: 'active' | 'suspended' | 'terminating' | 'finishing';
   readonly hasBegun: boolean;
   /**
    * What the Pod template asks for; undefined without `max-wait`. The annotations of a Pod do not suffice: the permission
@@ -51,14 +54,16 @@ export function lockingJob(job: unknown): LockingJob {
     resourceVersion: text(metadata.resourceVersion),
     parallelism: typeof spec.parallelism === 'number' ? spec.parallelism : 1,
     conditions,
-    isActive:
-      !FINAL_CONDITIONS.some(has) &&
-      spec.suspend !== true &&
-      text(metadata.deletionTimestamp) === '',
+    state: FINAL_CONDITIONS.some(has) ? 'finishing' : unfinishedState(metadata, spec),
     hasBegun: has(ACQUIRED_CONDITION) || Number(status.succeeded) > 0,
     onTimeout: onTimeoutOf(objectAt(objectAt(spec, 'template'), 'metadata')),
     cronJob: isScheduled ? controllerOf(metadata, 'CronJob') : undefined,
   };
+}
+
+function unfinishedState(metadata: Json, spec: Json): LockingJob['state'] {
+  if (text(metadata.deletionTimestamp) !== '') return 'terminating';
+  return spec.suspend === true ? 'suspended' : 'active';
 }
 
 function onTimeoutOf(template: Json): LockingJob['onTimeout'] {

@@ -6,9 +6,11 @@ import { podHealth, type PodHealth } from './pod-health.ts';
 import {
   FENCE_ANNOTATION,
   hasJobOptions,
+  LOCK_FINALIZER,
   LOCK_GATE,
   LOCK_LABEL,
   LOCK_NAMESPACE_ANNOTATION,
+  MAX_WAIT_ANNOTATION,
   NOT_A_JOB,
   parseRequest,
   type PodLockRequest,
@@ -56,6 +58,8 @@ export interface LockingPod extends PodLifecycle, PodHealth {
   readonly lastExitAt: number | undefined;
   readonly workload: Workload | undefined;
   readonly ownerJob?: OwnerRef;
+  /** Set if the Pod has `max-wait`, but no Job that could time out. It is never ungated. */
+  readonly isOrphaned?: true;
 }
 
 /** The owner of a Pod that replaces it in a rolling update. */
@@ -123,6 +127,7 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     lastExitAt: lastExitAt(status),
     workload: workloadOf(metadata, labels),
     ...(ownerJob && { ownerJob }),
+    ...(parsed === NOT_A_JOB && MAX_WAIT_ANNOTATION in annotations && { isOrphaned: true }),
   };
 }
 
@@ -136,6 +141,17 @@ export function isWaiting(pod: LockingPod): pod is WaitingPod {
 }
 
 export type WaitingPod = LockingPod & { readonly request: PodLockRequest };
+
+/** A holder without a grace period needs the finalizer, or its eviction would look like a forced deletion. */
+export function lacksFinalizer({
+  graceSeconds,
+  finalizers,
+  deletionDeadline,
+}: LockingPod): boolean {
+  // The API server rejects new finalizers on a terminating Pod.
+  if (deletionDeadline !== undefined) return false;
+  return graceSeconds === 0 && !finalizers.includes(LOCK_FINALIZER);
+}
 
 /** Sorts Pods by creation. `creationTimestamp` has only seconds, so the resourceVersion breaks ties. */
 export function byArrival(

@@ -1,3 +1,19 @@
+/**
+ * Why the operator released a Pod's lock. `ended`: none of the Pod's containers runs. `unconfirmed`: the Pod is missing
+ * or in a terminal phase, and its grace period has passed. The kubelet has not confirmed that the containers have
+ * exited. `copied`: the entry was copied from a lock in another namespace. `out-of-service`: a taint states that the
+ * Pod's node is shut down. `job-idle`: the Pod has ended, and its unfinished Job has started no other Pod in time.
+ */
+export type PodReleaseReason =
+  | 'ended'
+  | 'ready'
+  | 'exited'
+  | 'at-most'
+  | 'unconfirmed'
+  | 'copied'
+  | 'out-of-service'
+  | 'job-idle';
+
 /** Added to the grace period of a Pod whose end the kubelet has not confirmed. The kubelet needs time to kill it. */
 const MARGIN_MS = 10_000;
 /** The margin of a Pod that was not seen running. The kubelet may finish an image pull, and still start the container. */

@@ -4,6 +4,7 @@ import { podLockNotices } from '../../../src/operator/events/pod-lock-notices.ts
 import { SkippedRuns } from '../../../src/operator/metrics/skipped-runs.ts';
 import { intercept, type TestOperator } from '../unit/operator-world.ts';
 import { JobLockWorld, refused, SCOPE } from './job-lock-world.ts';
+import { noticesAbout } from './pod-lock-world.ts';
 
 const ACQUIRED = 'leasehold.dev/LockAcquired';
 const NO_WAIT = { 'max-wait': '0s' };
@@ -30,6 +31,8 @@ async function submit(options: Record<string, string>, metadata = {}, name = 'jo
   await world.podsOfJobs(`${name}-1`);
   return job;
 }
+
+const messageOf = (name: string) => world.jobs.get(name)?.status.conditions[0]?.message;
 
 /** Delays the operator's writes to Jobs. The returned function delivers them. */
 function delayJobWrites() {
@@ -110,6 +113,49 @@ describe('a Job with max-wait', () => {
     await world.operate();
     expect(world.ungated()).toEqual([]);
     expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+    expect(messageOf('job')).toContain('the operator was absent');
+  });
+
+  test('of 0s gets the lock of the run that it replaces', async () => {
+    await submit(SCOPE, {}, 'old');
+    await world.start('old-1');
+    world.jobs.delete('old');
+    await submit(SKIP, SCHEDULED);
+    await world.remove('old-1', 30);
+    await world.time.advance(15_000);
+    await world.exit('old-1', 'Failed');
+    expect(world.ungated()).toEqual(['job-1']);
+  });
+
+  test('times out 30 s late behind a holder that does not stop', async () => {
+    await world.gated('holder');
+    await world.start('holder');
+    await world.remove('holder', 600);
+    await submit(NO_WAIT);
+    await world.time.advance(33_000);
+    expect(messageOf('job')).toMatch(/held by Pod holder: a holder is still terminating$/);
+  });
+
+  test('that is deleted under a finalizer gives way, and fails so that its Pod is deleted', async () => {
+    await world.gated('holder');
+    const job = await submit({ 'max-wait': '1h' });
+    await world.gated('next');
+    Object.assign(job.metadata, { deletionTimestamp: '2026-01-01T00:00:00Z' });
+    await world.remove('holder');
+    expect(world.ungated()).toEqual(['next']);
+    expect(messageOf('job')).toBe('the Job was deleted while it waited for lock database');
+    await world.time.advance(15_000);
+    expect(noticesAbout(operator, 'job-1').at(-1)).toContain('suspended, finished or deleted');
+  });
+
+  test('never starts a Pod that it has orphaned', async () => {
+    await world.gated('holder');
+    await submit({ 'max-wait': '1m' });
+    await world.gated('next');
+    await world.editPod('job-1', { ownerReferences: null });
+    await world.time.advance(100_000);
+    await world.remove('holder');
+    expect(world.ungated()).toEqual(['next']);
   });
 
   test("times out 30 s late behind another controller's gate", async () => {
@@ -186,7 +232,7 @@ describe.each([
     await submit(SKIP, metadata);
     await world.remove('holder');
     await world.time.advance(10_000);
-    expect(world.entries()).toEqual(['job-1']);
+    expect(world.entries()).toEqual([]);
     expect(world.ungated()).toEqual([]);
   });
 

@@ -1,10 +1,15 @@
 import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and-swap.ts';
+import { writeRecord } from '../../../kube/lease/write-record.ts';
+import type { Outcome } from '../../../kube/outcome.ts';
 import { unlessNotFound } from '../../../kube/status-error.ts';
 import type { Lease } from '../../../protocol/lease.ts';
+import type { RecordWrite } from '../../../protocol/pod-lock/plan/draft.ts';
 import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
 
 /** The latest known record of one lock: from the cache, or from a newer response. */
 export class KnownRecord {
+  /** Whether {@link refresh} has succeeded since the last {@link load}. */
+  isFresh = false;
   readonly #cas: CasContext;
   readonly #name: string;
   #record: LockRecord | undefined;
@@ -22,6 +27,7 @@ export class KnownRecord {
   }
 
   async load(cached: LockRecord | undefined): Promise<void> {
+    this.isFresh = false;
     if (this.#minVersion === undefined || (cached && cached.version >= this.#minVersion)) {
       this.#minVersion = undefined;
       this.#record = cached;
@@ -36,7 +42,8 @@ export class KnownRecord {
 
   /** Reads the record from the API server, bypassing the cache. */
   async refresh(): Promise<void> {
-    this.update(await this.#read());
+    this.#update(await this.#read());
+    this.isFresh = true;
   }
 
   /**
@@ -44,32 +51,35 @@ export class KnownRecord {
    *
    * @param lease - undefined if the lock has no Lease
    */
-  update(lease: Lease | undefined): LockRecord | undefined {
-    if (lease === this.#record?.lease) return this.#record;
+  #update(lease: Lease | undefined): void {
+    if (lease === this.#record?.lease) return;
     const deletedAfter = this.#record?.version ?? 0n;
     this.#record = lease && parseRecord(lease);
     this.#minVersion = this.#record?.version ?? deletedAfter + 1n;
-    return this.#record;
   }
 
-  /**
-   * Changes an existing record by compare-and-swap, unless `edit` returns undefined.
-   *
-   * @returns whether a write is known to have succeeded
-   */
-  replace(edit: (record: LockRecord) => Lease | undefined): Promise<boolean> {
+  /** Changes the record by compare-and-swap. Returns the write that is known to have succeeded. */
+  write(next: () => RecordWrite | undefined): Promise<RecordWrite | undefined> {
     return compareAndSwap(this.#cas, this.#name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.update(lease);
-      const edited = record && edit(record);
-      if (!edited) return { result: false };
+      this.#update(lease);
+      const write = next();
+      if (!write) return { result: undefined };
       return {
-        write: () => this.#cas.api.replace(edited),
+        write: () => this.#send(write),
         done: (response) => {
-          this.update(response as Lease);
-          return true;
+          const isDeleted = write.type === 'settle' && write.change.action === 'delete';
+          this.#update(isDeleted ? undefined : (response as Lease));
+          return write;
         },
       };
     });
+  }
+
+  async #send(write: RecordWrite): Promise<Outcome<unknown>> {
+    if (write.type === 'settle')
+      return (await writeRecord(this.#cas, write.record, write.change)).outcome;
+    const { api } = this.#cas;
+    return write.type === 'create' ? api.create(write.lease) : api.replace(write.lease);
   }
 
   async #read(): Promise<Lease | undefined> {

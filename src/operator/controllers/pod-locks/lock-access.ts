@@ -5,7 +5,7 @@ import type { LockRecord } from '../../../protocol/record.ts';
 import type { Context } from '../../context.ts';
 
 /** How long the result of a SubjectAccessReview is cached. */
-export const REVIEW_TTL_MS = 60_000;
+const REVIEW_TTL_MS = 60_000;
 const MAX_REVIEWS = 5_000;
 /**
  * The RBAC verbs on Leases that the Pod's ServiceAccount must have. The Pod would need the same verbs to take the lock

@@ -3,6 +3,7 @@ import { isRbacDenial } from '../../../kube/rejection.ts';
 import { errorOf, unlessNotFound } from '../../../kube/status-error.ts';
 import type { Requests } from '../../../kube/transport/transport.ts';
 import {
+  lacksFinalizer,
   lockingPod,
   POD_LOCK_FIELD_MANAGER,
   type LockingPod,
@@ -66,9 +67,8 @@ export async function dryRunUngate(
   return isRejected ? errorOf(outcome, ungatingText(pod)) : undefined;
 }
 
-/** Adds the finalizer to a holder that needs it, and was ungated by an older operator. */
-export async function ensureFinalizer(requests: Requests, pod: LockingPod): Promise<void> {
-  if (lacksFinalizer(pod)) await setFinalizers(requests, pod, [...pod.finalizers, LOCK_FINALIZER]);
+export async function addFinalizer(requests: Requests, pod: LockingPod): Promise<void> {
+  await setFinalizers(requests, pod, [...pod.finalizers, LOCK_FINALIZER]);
 }
 
 /** @returns the updated Pod; undefined if the cached Pod was stale */
@@ -78,12 +78,6 @@ export function removeFinalizer(
 ): Promise<LockingPod | undefined> {
   const others = pod.finalizers.filter((name) => name !== LOCK_FINALIZER);
   return setFinalizers(requests, pod, others);
-}
-
-function lacksFinalizer({ graceSeconds, finalizers, deletionDeadline }: LockingPod): boolean {
-  // The API server rejects new finalizers on a terminating Pod.
-  if (deletionDeadline !== undefined) return false;
-  return graceSeconds === 0 && !finalizers.includes(LOCK_FINALIZER);
 }
 
 async function setFinalizers(

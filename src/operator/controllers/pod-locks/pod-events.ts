@@ -11,12 +11,15 @@ import {
   type LockingPod,
   type WaitingPod,
 } from '../../../protocol/pod-lock/locking-pod.ts';
+import { obstacleOf } from '../../../protocol/pod-lock/plan/admission.ts';
 import { hasJobOptions } from '../../../protocol/pod-lock/request.ts';
 import type { PodLockState } from '../../../protocol/pod-lock/states.ts';
 import { pause } from '../../../util/clock.ts';
 import { podLockOverview } from '../../cache/pod-lock-overview.ts';
+import { keyOfName } from '../../cache/store.ts';
 import { isWatched, type Context } from '../../context.ts';
 import type { LockAccess } from './lock-access.ts';
+import type { LockState } from './lock-state.ts';
 import { holdersText, lockText } from './wait-text.ts';
 
 const SCAN_INTERVAL_MS = 2_000;
@@ -32,6 +35,7 @@ const UPDATED_PODS = 8;
 const UPDATE_MS = 10_000;
 const JOB_LOCKS_DISABLED =
   'the operator ignores leasehold.dev/scope and leasehold.dev/max-wait, so each Pod queues by itself and without a limit. To fix: set the chart value operator.jobLocks to true';
+const JOB_INACTIVE = 'the Pod does not start, because its Job is suspended, finished or deleted';
 
 interface PodNotice {
   readonly pod: LockingPod;
@@ -44,13 +48,15 @@ interface PodNotice {
 export class PodEvents {
   readonly #context: Context;
   readonly #access: LockAccess;
+  readonly #states: ReadonlyMap<string, LockState>;
   readonly #confirmation = new Confirmation();
   /** The last written Event, keyed by Pod uid and Event reason. Events that no longer apply are dropped. */
   #written = new Map<string, { readonly message: string; readonly at: number }>();
 
-  constructor(context: Context, access: LockAccess) {
+  constructor(context: Context, access: LockAccess, states: ReadonlyMap<string, LockState>) {
     this.#context = context;
     this.#access = access;
+    this.#states = states;
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -96,8 +102,12 @@ export class PodEvents {
     }
     for (const lock of locks) {
       const holders = lock.record ? holdersText(lock.record) : '';
+      const facts = this.#states.get(keyOfName({ ...lock, name: lock.lease }))?.facts(clock.now());
       for (const [position, pod] of lock.waiting.entries()) {
-        const notice = this.#whyWaiting(pod, lock, holders);
+        const notice =
+          facts && obstacleOf(facts, pod) === 'job-inactive'
+            ? waiting(`${lockText(pod, lock)}; ${JOB_INACTIVE}`)
+            : this.#whyWaiting(pod, lock, holders);
         if (notice)
           yield { pod, notice, updateMs: position < UPDATED_PODS ? UPDATE_MS : REFRESH_MS };
       }

@@ -6,7 +6,8 @@ import { isWatched, type Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
 import type { Controller } from '../controller.ts';
 import { LockAccess } from './lock-access.ts';
-import { LockReconciler } from './lock-reconciler.ts';
+import { reconcileLock } from './lock-reconciler.ts';
+import { LockState } from './lock-state.ts';
 import { PodEvents } from './pod-events.ts';
 import { PodFinalizers } from './pod-finalizers.ts';
 import { PodSessions } from './pod-sessions.ts';
@@ -24,8 +25,8 @@ export class PodLockController implements Controller<NamespacedName> {
   readonly #access: LockAccess;
   /** One `DeathDetector` for each namespace. */
   readonly #deaths = new Map<string, DeathDetector>();
-  /** One reconciler for each lock that a Pod holds or requests. */
-  readonly #reconcilers = new Map<string, LockReconciler>();
+  /** The state of each lock that a Pod holds or requests. */
+  readonly #states = new Map<string, LockState>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -35,7 +36,7 @@ export class PodLockController implements Controller<NamespacedName> {
       namespaceOf: ({ namespace }) => namespace,
       maxRetries: Infinity,
     });
-    this.#waiting = new WaitingPods(context.lockStore);
+    this.#waiting = new WaitingPods(context);
     this.#sessions = new PodSessions(context);
     this.#access = new LockAccess(context);
   }
@@ -52,21 +53,21 @@ export class PodLockController implements Controller<NamespacedName> {
       }),
       this.#sessions.run(signal),
       new PodFinalizers(this.#context).run(signal),
-      new PodEvents(this.#context, this.#access).run(signal),
+      new PodEvents(this.#context, this.#access, this.#states).run(signal),
     ]);
-    for (const reconciler of this.#reconcilers.values()) reconciler.stop();
+    for (const state of this.#states.values()) state.processes.stop();
     for (const deaths of this.#deaths.values()) deaths.close();
   }
 
   async reconcile(lock: NamespacedName, signal: AbortSignal): Promise<void> {
     const key = keyOfName(lock);
-    const reconciler = this.#reconcilers.get(key) ?? this.#newReconciler(lock);
-    this.#reconcilers.set(key, reconciler);
-    const { isDone, requeueAt } = await reconciler.reconcile(signal);
+    const state = this.#states.get(key) ?? this.#newState(lock);
+    this.#states.set(key, state);
+    const { isDone, requeueAt } = await reconcileLock(state, signal);
     this.#queue.done(lock, isDone);
-    if (isDone && reconciler.isIdle) {
-      reconciler.stop();
-      this.#reconcilers.delete(key);
+    if (isDone && !state.isAwaited && state.owners.length === 0) {
+      state.processes.stop();
+      this.#states.delete(key);
       return;
     }
     const delay = Math.ceil(requeueAt - this.#context.clock.now());
@@ -87,7 +88,7 @@ export class PodLockController implements Controller<NamespacedName> {
     for (const lock of [before, after]) {
       if (!lock) continue;
       const pods = [...lock.holders, ...lock.queue].flatMap(({ pod }) => pod ?? []);
-      if (pods.length > 0 || this.#waiting.has(lock) || this.#reconcilers.has(keyOfName(lock)))
+      if (pods.length > 0 || this.#waiting.has(lock) || this.#states.has(keyOfName(lock)))
         this.#add(lock);
       // Also reconcile the lock that each Pod now requests. If a Pod's label was edited, the Pod can join the new lock
       // only after it has left this lock.
@@ -100,13 +101,13 @@ export class PodLockController implements Controller<NamespacedName> {
     this.#queue.add({ namespace: lock.namespace, name: lock.name });
   }
 
-  #newReconciler(lock: NamespacedName): LockReconciler {
+  #newState(lock: NamespacedName): LockState {
     const { apiOf, clock, random } = this.#context;
     const deaths =
       this.#deaths.get(lock.namespace) ??
       new DeathDetector(apiOf(lock.namespace), { clock, random, observe: () => undefined });
     this.#deaths.set(lock.namespace, deaths);
     const deps = { waiting: this.#waiting, sessions: this.#sessions, access: this.#access, deaths };
-    return new LockReconciler(this.#context, deps, lock, () => this.#add(lock));
+    return new LockState({ ...this.#context, ...deps }, lock, () => this.#add(lock));
   }
 }

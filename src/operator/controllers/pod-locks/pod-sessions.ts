@@ -2,13 +2,11 @@ import { isMissing } from '../../../kube/outcome.ts';
 import { errorOf, unlessNotFound } from '../../../kube/status-error.ts';
 import { randomHex } from '../../../protocol/lease-name.ts';
 import { microTime } from '../../../protocol/lease.ts';
-import type { Newcomer } from '../../../protocol/pod-lock/enqueue.ts';
 import { isPodSession, newPodSession } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { sessionKey, sessionOf, type SessionRef } from '../../cache/lock-store.ts';
 import type { Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
-import type { Arrival } from './waiting-pods.ts';
 
 /**
  * How long a Pod's session is kept after the Pod's entry has left the lock. A client may have just read the entry, and
@@ -56,14 +54,13 @@ export class PodSessions {
     });
   }
 
-  /** Gives each Pod a session for its new entry. */
-  newcomers(arrivals: readonly Arrival[]): Promise<Newcomer[]> {
-    return Promise.all(
-      arrivals.map(async ({ pod, seen }) => ({ pod, seen, session: await this.#sessionFor(pod) })),
-    );
+  /** The session that {@link create} has recently made for the Pod's next entry. */
+  unusedOf({ lockNamespace, uid }: WaitingPod): SessionRef | undefined {
+    const unused = this.#unused.get(`${lockNamespace}/${uid}`);
+    return unused && this.#context.clock.now() - unused.at <= REUSE_MS ? unused.session : undefined;
   }
 
-  async #sessionFor(pod: WaitingPod): Promise<SessionRef> {
+  async create(pod: WaitingPod): Promise<void> {
     const { apiOf, clock, random } = this.#context;
     const at = clock.now();
     for (const [key, unused] of this.#unused) {
@@ -72,16 +69,12 @@ export class PodSessions {
     }
     const namespace = pod.lockNamespace;
     const key = `${namespace}/${pod.uid}`;
-    const unused = this.#unused.get(key);
-    // Responses can overtake each other, so the loop above may have stopped before an expired session.
-    if (unused && at - unused.at <= REUSE_MS) return unused.session;
     const lease = newPodSession(pod, randomHex(random), microTime(clock.wall()));
     const created = await apiOf(namespace).create(lease);
     if (created.kind !== 'done') throw errorOf(created, `create a session for Pod ${pod.name}`);
     const session = { namespace, name: lease.metadata.name, uid: created.body.metadata.uid ?? '' };
     this.#unused.delete(key);
     this.#unused.set(key, { session, at });
-    return session;
   }
 
   /** @returns false if the deletion must be retried */

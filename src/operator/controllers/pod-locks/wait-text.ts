@@ -2,9 +2,13 @@ import type { Entry } from '../../../protocol/entry.ts';
 import { isLockPaused } from '../../../protocol/permits.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import type { Timeout, TimeoutCause } from '../../../protocol/pod-lock/plan/draft.ts';
+import { maxWaitMs } from '../../../protocol/pod-lock/plan/max-wait.ts';
 import { jobText, podText } from '../../../protocol/pod-lock/pod-text.ts';
+import { MAX_WAIT_ANNOTATION } from '../../../protocol/pod-lock/request.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
 import { terminatingText } from '../../../protocol/terminating.ts';
+import { spanText } from '../../../util/duration.ts';
 
 const MAX_NAMED_HOLDERS = 3;
 
@@ -35,4 +39,17 @@ export function holdersText({ holders, resized, lease, isTerminating }: LockReco
   const names = [...new Set(holders.map(nameOf))];
   const others = names.length - MAX_NAMED_HOLDERS;
   return `held by ${names.slice(0, MAX_NAMED_HOLDERS).join(', ')}${others > 0 ? ` and ${String(others)} more` : ''}`;
+}
+
+/** @param record - undefined if the lock has no Lease, or the Pod's user may not see it */
+export function timeoutText({ pod, cause }: Timeout, record: LockRecord | undefined): string {
+  if (cause === 'job-deleted') return `the Job was deleted while it waited for ${lockText(pod)}`;
+  const holders = record ? `, ${holdersText(record)}` : '';
+  const details: Partial<Record<TimeoutCause, string>> = {
+    operator: `: the operator was absent, too slow or failing; check its log`,
+    rejected: `: admission control rejects the ungating of Pod ${pod.name}; check that Pod's Events`,
+    'other-gate': `: Pod ${pod.name} still has the scheduling gate ${pod.otherGates.join(', ')}`,
+    'holder-ending': `${holders}: a holder is still terminating`,
+  };
+  return `timed out after ${spanText(maxWaitMs(pod))} (${MAX_WAIT_ANNOTATION}) waiting for ${lockText(pod)}${details[cause] ?? holders}`;
 }

@@ -4,20 +4,19 @@ import {
   type LockingPod,
   type WaitingPod,
 } from '../../../protocol/pod-lock/locking-pod.ts';
-import type { LockStore } from '../../cache/lock-store.ts';
+import type { Arrival } from '../../../protocol/pod-lock/plan/facts.ts';
 import { keyOfName, type NamespacedName } from '../../cache/store.ts';
+import type { Context } from '../../context.ts';
 
 /** A Pod that waits behind its scheduling gate, with the data that determines its position in the queue. */
-export interface Arrival extends Pick<LockingPod, 'createdAt' | 'resourceVersion'> {
+interface SortedArrival extends Arrival, Pick<LockingPod, 'createdAt' | 'resourceVersion'> {
   pod: WaitingPod;
-  /** The lock's resourceVersion when the operator first saw the Pod; 0 if the lock did not exist. */
-  readonly seen: bigint;
 }
 
 interface Line {
   /** The waiting Pods, keyed by uid. They are in order of arrival only if `isSorted` is true. */
-  arrivals: Map<string, Arrival>;
-  latest: Arrival | undefined;
+  arrivals: Map<string, SortedArrival>;
+  latest: SortedArrival | undefined;
   isSorted: boolean;
 }
 
@@ -32,11 +31,11 @@ export function awaitedLock(pod: LockingPod | undefined): NamespacedName | undef
  * does not grow with the number of waiting Pods.
  */
 export class WaitingPods {
-  readonly #lockStore: LockStore;
+  readonly #context: Pick<Context, 'lockStore' | 'clock'>;
   readonly #lines = new Map<string, Line>();
 
-  constructor(lockStore: LockStore) {
-    this.#lockStore = lockStore;
+  constructor(context: Pick<Context, 'lockStore' | 'clock'>) {
+    this.#context = context;
   }
 
   /** Must be called for every change of a Pod. */
@@ -74,8 +73,9 @@ export class WaitingPods {
       return;
     }
     const { createdAt, resourceVersion } = pod;
-    const seen = this.#lockStore.get(key)?.record?.version ?? 0n;
-    const arrival = { pod, createdAt, resourceVersion, seen };
+    const { lockStore, clock } = this.#context;
+    const seen = lockStore.get(key)?.record?.version ?? 0n;
+    const arrival = { pod, createdAt, resourceVersion, seen, seenAt: clock.now() };
     line.arrivals.set(pod.uid, arrival);
     if (line.latest && byArrival(arrival, line.latest) < 0) line.isSorted = false;
     else line.latest = arrival;

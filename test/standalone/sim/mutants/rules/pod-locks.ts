@@ -2,10 +2,10 @@ import type { Invariant } from '../../invariants/violation.ts';
 import type { Evidence, Rules } from '../mutant.ts';
 
 const CONTROLLER = 'src/operator/controllers/pod-locks';
-const RECONCILER = `${CONTROLLER}/lock-reconciler.ts`;
-const SELECTOR = `${CONTROLLER}/pod-selector.ts`;
+const PLAN = 'src/protocol/pod-lock/plan/plan.ts';
+const HOLD_OBSERVER = `${CONTROLLER}/hold-observer.ts`;
 const RELEASE_RULES = 'src/protocol/pod-lock/release-rules.ts';
-const HOLD_ENDS = `${CONTROLLER}/hold-ends.ts`;
+const HOLD_ENDS = 'src/protocol/pod-lock/plan/hold-end.ts';
 const POD_END = 'src/protocol/pod-lock/pod-end.ts';
 const ENQUEUE = 'src/protocol/pod-lock/enqueue.ts';
 
@@ -55,8 +55,8 @@ export const podLocks: Rules = {
   'pod-follows-its-label': {
     rule: 'A queued Pod keeps its place if its label is edited',
     without: 'The Pod starts with the second lock, and also blocks the first one.',
-    file: SELECTOR,
-    find: '|| this.#isInOtherLock(pod)',
+    file: 'src/protocol/pod-lock/plan/arrivals.ts',
+    find: '|| facts.isInOtherLock(pod)',
     replace: '',
     shownBy: breaks('queued-twice'),
   },
@@ -71,32 +71,33 @@ export const podLocks: Rules = {
   'pod-access-not-reviewed': {
     rule: 'A lock in another namespace needs a SubjectAccessReview',
     without: "Any Pod can block the locks of any namespace, with the operator's permissions.",
-    file: SELECTOR,
-    find: 'await this.#deps.access.isAllowed(pod)',
+    file: `${CONTROLLER}/apply.ts`,
+    find: 'await deps.access.isAllowed(pod)',
     replace: 'true',
     shownBy: breaks('ungranted'),
   },
   'pods-wait-for-dead-processes': {
     rule: 'For waiting Pods, the operator observes the sessions of the processes in the record',
     without: 'A gated Pod runs no code, so nobody notices that the holder has died.',
-    file: RECONCILER,
-    find: 'isAwaited ? this.#record : undefined',
+    file: `${CONTROLLER}/lock-reconciler.ts`,
+    find: 'state.isAwaited ? known.record : undefined',
     replace: 'undefined',
     shownBy: breaks('stuck'),
   },
   'pod-ungated-before-grant': {
     rule: 'only after it has seen a record with the Pod as a holder / only after the grant is recorded',
     without: 'A waiting Pod starts beside the holder.',
-    file: RECONCILER,
-    find: 'record.holders.map((entry) =>',
-    replace: '[...record.holders, ...record.queue.slice(0, 1)].map((entry) =>',
+    file: PLAN,
+    find: 'of record.holders) planStart(draft, record, entry)',
+    replace:
+      'of [...record.holders, ...record.queue.slice(0, 1)]) planStart(draft, { ...record, holders: [entry] }, entry)',
     shownBy: breaks('ungranted'),
   },
   'pod-ungated-by-any-namespace': {
     rule: "That record must be in the Pod's lock namespace",
     without: 'A Lease in an unrelated namespace starts the Pod beside the holder of its lock.',
-    file: RECONCILER,
-    find: 'if (pod.lockNamespace !== namespace) return;',
+    file: PLAN,
+    find: 'if (pod.lockNamespace !== facts.namespace) return;',
     replace: '',
     shownBy: breaks('ungranted'),
   },
@@ -111,7 +112,7 @@ export const podLocks: Rules = {
   'pod-token-not-scaled': {
     rule: 'One patch sets the fencing token',
     without: "A Pod's token is lower than that of the process before it.",
-    file: RECONCILER,
+    file: PLAN,
     find: '* FENCE_SCALE;',
     replace: ';',
     shownBy: breaks('fence'),
@@ -119,7 +120,7 @@ export const podLocks: Rules = {
   'pod-token-of-creator-missing': {
     rule: 'One patch sets the fencing token',
     without: 'The Pod that creates a lock again gets a lower token than the previous holder.',
-    file: RECONCILER,
+    file: PLAN,
     find: 'entry.fence ?? record.version',
     replace: 'entry.fence ?? 0n',
     shownBy: breaks('fence'),
@@ -128,8 +129,8 @@ export const podLocks: Rules = {
     rule: "whatever happens to the Pod's labels and annotations",
     without: 'A Pod whose label is removed runs beside the next holder.',
     file: HOLD_ENDS,
-    find: 'lockingPods.hasEnded(owner.uid)',
-    replace: 'lockingPods.hasEnded(owner.uid) || (pod && !pod.request)',
+    find: 'pods.hasEnded(owner.uid)',
+    replace: 'pods.hasEnded(owner.uid) || (pod && !pod.request)',
     shownBy: breaks('dropped'),
   },
   'pod-released-by-edited-option': {
@@ -201,7 +202,7 @@ export const podLocks: Rules = {
     rule: 'that long after the Pod has started',
     without:
       'A Pod that waits for a node or an image loses its lock, and starts beside the next holder.',
-    file: HOLD_ENDS,
+    file: HOLD_OBSERVER,
     find: '|| !pod.hasStarted ||',
     replace: '|| pod.isGated ||',
     shownBy: breaks('dropped'),
@@ -209,7 +210,7 @@ export const podLocks: Rules = {
   'pod-at-most-ignores-truncation': {
     rule: "by the API server's clock",
     without: 'Timestamps have whole seconds, so the hold ends up to a second early.',
-    file: HOLD_ENDS,
+    file: HOLD_OBSERVER,
     find: '- TRUNCATION_MS;',
     replace: ';',
     shownBy: breaks('dropped'),
@@ -217,7 +218,7 @@ export const podLocks: Rules = {
   'pod-missing-without-a-read': {
     rule: 'a linearizable read that finds no such Pod',
     without: "An operator whose cache of Pods is behind removes a new Pod's entry.",
-    file: HOLD_ENDS,
+    file: HOLD_OBSERVER,
     find: '!(await readPod(requests, owner))',
     replace: 'true',
     shownBy: FAILURE_TESTS,
@@ -298,9 +299,9 @@ export const podLocks: Rules = {
   'pod-rejected-holder-dropped': {
     rule: 'it never removes a holder for that',
     without: 'Another operator ungates the Pod, which then runs without the lock.',
-    file: RECONCILER,
-    find: 'record.queue.includes(entry) &&',
-    replace: '',
+    file: PLAN,
+    find: 'blocked = record.queue.filter',
+    replace: 'blocked = entries.filter',
     shownBy: MISTAKE_TESTS,
   },
   'pod-permits-aligned-upwards': {
@@ -322,7 +323,7 @@ export const podLocks: Rules = {
   'pod-unreadable-is-deleted': {
     rule: 'finds no such Pod or namespace',
     without: 'A Pod loses its lock when the operator loses its access to the namespace.',
-    file: HOLD_ENDS,
+    file: HOLD_OBSERVER,
     find: 'isNamespaceDeleted(requests, namespace)',
     replace: 'Promise.resolve(true)',
     shownBy: MISTAKE_TESTS,
@@ -355,7 +356,7 @@ export const podLocks: Rules = {
   'unreadable-node-is-off': {
     rule: 'A Node that is missing or unreadable proves nothing',
     without: 'An operator without the permission releases the lock of every evicted Pod.',
-    file: 'src/operator/controllers/pod-locks/hold-ends.ts',
+    file: HOLD_OBSERVER,
     find: 'isOutOfService ?? false',
     replace: 'isOutOfService ?? true',
     shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },

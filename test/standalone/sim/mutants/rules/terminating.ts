@@ -38,8 +38,8 @@ export const terminating: Rules = {
   'terminating-ungates': {
     rule: 'the operator ungates no Pod',
     without: 'The Pod runs beside the next holder.',
-    file: 'src/operator/controllers/pod-locks/lock-reconciler.ts',
-    find: 'if (record.isTerminating) return;',
+    file: 'src/protocol/pod-lock/wait-reason.ts',
+    find: "if (record.isTerminating) return 'lease-terminating';",
     replace: '',
     shownBy: TERMINATING,
   },

@@ -1,0 +1,37 @@
+import type { Entry } from '../entry.ts';
+import { mayHoldBeside } from '../mode.ts';
+import { isLockPaused } from '../permits.ts';
+import type { LockRecord } from '../record.ts';
+import { freePlaces, mayEnqueue } from './enqueue.ts';
+import { podOfEntry } from './entry.ts';
+import { mayJoin } from './job-hold.ts';
+import { isWaiting, type LockingPod } from './locking-pod.ts';
+
+/** The Pod waits for this step of the operator. `joining` makes it a holder beside the other Pods of its Job. */
+type NextStep = 'queueing' | 'joining' | 'granting' | 'ungating';
+
+/** Why a Pod is still gated. `held` means that it is behind other holders or waiters. */
+export type WaitReason =
+  NextStep | 'held' | 'paused' | 'lease-terminating' | 'other-gate' | 'orphaned';
+
+/** The operator's plan acts on this reason, and the diagnosis reports it, so the two cannot disagree. */
+export function waitReason(pod: LockingPod, record: LockRecord | undefined): WaitReason {
+  if (pod.isOrphaned) return 'orphaned';
+  const isOwn = (entry: Entry): boolean => podOfEntry(entry)?.uid === pod.uid;
+  const held = record?.holders.find(isOwn);
+  if (!held && pod.otherGates.length > 0) return 'other-gate';
+  if (!record) return 'queueing';
+  if (isWaiting(pod)) {
+    if (record.holders.some((entry) => mayJoin(record, { entries: [entry] }, pod)))
+      return 'joining';
+    if (freePlaces(record) > 0 && mayEnqueue(record, pod)) return 'queueing';
+  }
+  // These two also stop a holder, because older clients grant such locks.
+  if (record.isTerminating) return 'lease-terminating';
+  // A Job must go on, or the paused lock never drains.
+  if (isLockPaused(record.resized) && !(held && podOfEntry(held)?.hasJoined)) return 'paused';
+  if (held) return 'ungating';
+  const [first] = record.queue;
+  const isNext = first && isOwn(first) && record.unreadableHolders.length === 0;
+  return isNext && mayHoldBeside(record.holders, first, record.resized) ? 'granting' : 'held';
+}
