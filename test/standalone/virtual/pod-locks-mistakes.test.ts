@@ -357,7 +357,12 @@ describe('a second namespace', () => {
 
   test("does not learn the names of the first one's Pods from a LockFailed Event", async () => {
     intercept(operator.requests, (request, send) =>
-      request.method === 'POST' ? Promise.resolve(forbidden('exceeded quota')) : send(),
+      JSON.stringify(request.body ?? {}).includes('holder.leasehold.dev')
+        ? Promise.resolve(forbidden('a policy rejects the entry of Pod payroll'))
+        : send(),
+    );
+    intercept(operator.requests, ({ path }, send) =>
+      path.endsWith('/subjectaccessreviews') ? Promise.resolve(forbidden('denied')) : send(),
     );
     await createPod('stranger', { 'leasehold.dev/lock-namespace': 'default' });
     await world.gated('payroll');

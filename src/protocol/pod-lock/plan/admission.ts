@@ -1,3 +1,4 @@
+import { podOfEntry } from '../entry.ts';
 import type { JobName } from '../job.ts';
 import type { LockingPod } from '../locking-pod.ts';
 import { waitReason, type WaitReason } from '../wait-reason.ts';
@@ -27,7 +28,10 @@ export function obstacleOf(facts: Facts, pod: LockingPod): Obstacle | undefined 
   const reading = job && facts.jobs.get(jobKey(job));
   if (reading && reading.state !== 'unreadable' && !mayStart(reading)) return 'job-inactive';
   const verdict = facts.admissions.get(pod.uid)?.verdict;
-  return verdict === 'admitted' ? undefined : verdict;
+  if (verdict !== 'forbidden') return verdict === 'rejected' ? verdict : undefined;
+  // Only the review that precedes an entry counts, and another operator may have made a newer one.
+  const isQueued = facts.record?.queue.some((entry) => podOfEntry(entry)?.uid === pod.uid);
+  return isQueued ? undefined : verdict;
 }
 
 /** Like {@link waitReason}, with what only the operator has read. */

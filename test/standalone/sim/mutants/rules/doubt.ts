@@ -15,10 +15,10 @@ export const doubt: Rules = {
     without:
       'A release never arrives, but the client assumes that it succeeded. The entry stays, and its session is alive.',
     file: 'src/primitives/lock/release.ts',
-    find: 'write: () => writeRelease(target, attempt, record, rejections, rejoin)',
+    find: 'write: () => writeRelease(target, attempt, record, backoff, rejoin)',
     replace: `
       write: async () => {
-        const outcome = await writeRelease(target, attempt, record, rejections, rejoin);
+        const outcome = await writeRelease(target, attempt, record, backoff, rejoin);
         return outcome.kind === 'unknown' ? { kind: 'done' } : outcome;
       }
     `,
