@@ -373,11 +373,12 @@ describe('a second namespace', () => {
         .filter(({ notice }) => notice.reason === 'LockFailed')
         .map(({ subject, notice }) => `${subject.name}: ${notice.message}`)
         .join('\n');
+    await world.time.advance(5_000);
     const shared = events();
     expect(shared).toMatch(/^stranger: .*log has the cause/);
     expect(shared).not.toContain('Pod payroll');
     await world.request({ method: 'DELETE', path: `${NAMESPACES}/team/pods/stranger` });
-    await world.idle();
+    await world.time.advance(10_000);
     expect(events()).toMatch(/^payroll: .*Pod payroll/);
   });
 
