@@ -1,10 +1,9 @@
 import { noResponse, type Outcome } from '../kube/outcome.ts';
-import { MAX_SOCKETS } from '../kube/transport/sockets.ts';
 import type { KubeRequest, Requests } from '../kube/transport/transport.ts';
 import type { Clock } from '../util/clock.ts';
+import { MAX_REQUESTS } from './concurrency.ts';
 import { FairScheduler } from './fair-scheduler.ts';
 
-const MAX_REQUESTS_PER_NAMESPACE = MAX_SOCKETS.requests / 2;
 /** A request that has waited this long for its turn fails without being sent. */
 const MAX_WAIT_MS = 10_000;
 
@@ -19,7 +18,7 @@ interface Turn {
  * Pods at once, and each patch may hang in a webhook.
  */
 export function limitPerNamespace(requests: Requests, clock: Clock): Requests {
-  const scheduler = new FairScheduler<Turn>(MAX_SOCKETS.requests, MAX_REQUESTS_PER_NAMESPACE);
+  const scheduler = new FairScheduler<Turn>(MAX_REQUESTS.total, MAX_REQUESTS.perNamespace);
   const finish = (turn: Turn): void => {
     scheduler.finish(turn);
     for (let next; (next = scheduler.start());) {

@@ -1,5 +1,6 @@
 import { pause, type Clock } from '../util/clock.ts';
 import { Wakeup } from '../util/wakeup.ts';
+import { DEFAULT_WORKERS, type Concurrency } from './concurrency.ts';
 import { FairScheduler } from './fair-scheduler.ts';
 import type { ControllerName, WorkMonitor } from './work-monitor.ts';
 import { backoffDelay } from '../util/backoff.ts';
@@ -7,9 +8,6 @@ import { backoffDelay } from '../util/backoff.ts';
 /** Eight retries take about a minute in total. */
 const BACKOFF = { initialMs: 250, maxMs: 32_000 };
 const MAX_RETRIES = 8;
-const MAX_WORKERS = 16;
-/** A namespace whose requests hang, for example in a webhook, blocks no more than this many workers. */
-const MAX_WORKERS_PER_NAMESPACE = 4;
 /**
  * How long the queue processes a backlog before it yields to the event loop. A reconcile that sends no request never
  * yields, so thousands of them would delay the renewal of the operator's own election.
@@ -35,6 +33,7 @@ interface WorkQueueOptions<Value> {
   readonly laneOf?: (value: Value) => string;
   /** How many times a failed item is retried before it is dropped. */
   readonly maxRetries?: number;
+  readonly workers?: Concurrency;
 }
 
 /** The queued values of one lane. */
@@ -61,7 +60,7 @@ export class WorkQueue<Value> {
   /** The lanes that have a worker. */
   readonly #busy = new Set<string>();
   /** The queued batches whose lane has no worker. */
-  readonly #scheduler = new FairScheduler<Batch<Value>>(MAX_WORKERS, MAX_WORKERS_PER_NAMESPACE);
+  readonly #scheduler: FairScheduler<Batch<Value>>;
   readonly #tries = new Map<string, number>();
   readonly #delayed = new Map<string, { readonly at: number; readonly cancel: () => void }>();
   readonly #wakeup = new Wakeup();
@@ -71,8 +70,14 @@ export class WorkQueue<Value> {
   constructor({ clock, monitor }: WorkQueueDeps, options: WorkQueueOptions<Value>) {
     this.#clock = clock;
     this.#monitor = monitor;
-    const { keyOf = String, laneOf = keyOf, maxRetries = MAX_RETRIES } = options;
-    this.#options = { ...options, keyOf, laneOf, maxRetries };
+    const {
+      keyOf = String,
+      laneOf = keyOf,
+      maxRetries = MAX_RETRIES,
+      workers = DEFAULT_WORKERS,
+    } = options;
+    this.#options = { ...options, keyOf, laneOf, maxRetries, workers };
+    this.#scheduler = new FairScheduler(workers.total, workers.perNamespace);
   }
 
   get controller(): ControllerName {

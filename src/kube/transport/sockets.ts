@@ -66,11 +66,13 @@ export class Sockets {
   #retired: readonly (readonly [Lane, HttpAgent])[] = [];
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
+  readonly #maxSockets: Record<Lane, number>;
   #tls: AgentOptions;
 
-  constructor(access: ClusterAccess, clock: Clock) {
+  constructor(access: ClusterAccess, clock: Clock, maxSockets = MAX_SOCKETS) {
     this.#access = access;
     this.#clock = clock;
+    this.#maxSockets = maxSockets;
     this.#tls = access.tls;
   }
 
@@ -132,7 +134,7 @@ export class Sockets {
   }
 
   #create(lane: Lane): HttpAgent {
-    const maxSockets = MAX_SOCKETS[lane];
+    const maxSockets = this.#maxSockets[lane];
     const isSecure = this.#access.server.startsWith('https:');
     const options: AgentOptions & { highWaterMark?: number } = {
       ...this.#tls,

@@ -81,16 +81,22 @@ export class Transport implements Requests {
   #droppedAt = -Infinity;
 
   /** @param limit - an upper bound on the timeout of every request, in milliseconds */
-  constructor(access: ClusterAccess, clock: Clock, limit?: number, metadata?: CommonMetadata) {
+  constructor(
+    access: ClusterAccess,
+    clock: Clock,
+    limit?: number,
+    metadata?: CommonMetadata,
+    maxSockets = MAX_SOCKETS,
+  ) {
     this.metadata = metadata;
     this.#clock = clock;
     this.#limit = limit;
-    this.#sockets = new Sockets(access, clock);
+    this.#sockets = new Sockets(access, clock, maxSockets);
     this.#semaphores = {
-      requests: new RequestSemaphore(MAX_SOCKETS.requests, clock),
-      heartbeats: new RequestSemaphore(MAX_SOCKETS.heartbeats, clock),
-      campaigns: new RequestSemaphore(MAX_SOCKETS.campaigns, clock),
-      watches: new RequestSemaphore(MAX_SOCKETS.watches, clock),
+      requests: new RequestSemaphore(maxSockets.requests, clock),
+      heartbeats: new RequestSemaphore(maxSockets.heartbeats, clock),
+      campaigns: new RequestSemaphore(maxSockets.campaigns, clock),
+      watches: new RequestSemaphore(maxSockets.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
     this.#watches = new WatchConnections(

@@ -1,15 +1,17 @@
 import type { Cluster } from '../../kube/cluster.ts';
 import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 import type { Outcome } from '../../kube/outcome.ts';
+import { MAX_SOCKETS } from '../../kube/transport/sockets.ts';
 import { Transport, type KubeRequest } from '../../kube/transport/transport.ts';
 import type { CommonMetadata } from '../../kube/common-metadata.ts';
+import { MAX_REQUESTS } from '../concurrency.ts';
 
 /** Called for every request with its RBAC verb and its HTTP status, or `none` if there was no response. */
 type RequestCounter = (verb: string, code: string) => void;
 
 const VERBS = { POST: 'create', PUT: 'update', PATCH: 'patch', DELETE: 'delete' } as const;
 
-/** Counts all requests of an operator, including those of its election. */
+/** The operator's transport. It has more connections than a client's, and counts all requests, including the election's. */
 export class CountingTransport extends Transport {
   readonly #count: RequestCounter;
 
@@ -18,7 +20,7 @@ export class CountingTransport extends Transport {
     count: RequestCounter,
     metadata?: CommonMetadata,
   ) {
-    super(access, clock, undefined, metadata);
+    super(access, clock, undefined, metadata, { ...MAX_SOCKETS, requests: MAX_REQUESTS.total });
     this.#count = count;
   }
 

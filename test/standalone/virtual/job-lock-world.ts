@@ -16,12 +16,12 @@ interface Job {
 
 export const SCOPE = { scope: 'job' };
 
-export function templateMetadata(options: Job['options']): object {
+export function templateMetadata(options: Job['options'], lock = 'database'): object {
   const annotations = Object.entries(options).map(
     ([key, value]) => [`leasehold.dev/${key}`, value] as const,
   );
   return {
-    labels: { 'leasehold.dev/lock': 'database' },
+    labels: { 'leasehold.dev/lock': lock },
     annotations: Object.fromEntries(annotations),
   };
 }
@@ -35,6 +35,8 @@ export class JobLockWorld extends PodRemedyWorld {
   readonly jobs = new Map<string, Job>();
   /** Further scheduling gates of new Pods. */
   readonly otherGates: object[] = [];
+  /** The lock of a Job's Pods, by the Job's name. The default is `database`. */
+  readonly lockOfJob = new Map<string, string>();
   #version = 0;
 
   override async operate(): Promise<TestOperator> {
@@ -63,7 +65,10 @@ export class JobLockWorld extends PodRemedyWorld {
     };
     const job = {
       metadata,
-      spec: { ...spec, template: { metadata: templateMetadata(options) } },
+      spec: {
+        ...spec,
+        template: { metadata: templateMetadata(options, this.lockOfJob.get(name)) },
+      },
       status: { conditions: [] },
       options,
     };
@@ -77,7 +82,7 @@ export class JobLockWorld extends PodRemedyWorld {
       const { metadata: job, options } = must(this.jobs.get(name.replace(/-[^-]*$/, '')));
       const metadata = {
         name,
-        ...templateMetadata(options),
+        ...templateMetadata(options, this.lockOfJob.get(job.name)),
         ownerReferences: [
           { apiVersion: 'batch/v1', kind: 'Job', name: job.name, uid: job.uid, controller: true },
         ],

@@ -2,6 +2,7 @@ import type { LockingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { DeathDetector } from '../../../session/death-detector.ts';
 import type { CachedLock } from '../../cache/lock-store.ts';
 import { keyOfName, type NamespacedName } from '../../cache/store.ts';
+import { MAX_REQUESTS } from '../../concurrency.ts';
 import { isWatched, type Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
 import type { Controller } from '../controller.ts';
@@ -35,6 +36,7 @@ export class PodLockController implements Controller<NamespacedName> {
       keyOf: keyOfName,
       namespaceOf: ({ namespace }) => namespace,
       maxRetries: Infinity,
+      workers: MAX_REQUESTS,
     });
     this.#waiting = new WaitingPods(context);
     this.#sessions = new PodSessions(context);
