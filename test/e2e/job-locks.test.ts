@@ -198,6 +198,29 @@ describe.concurrent('Job locks', () => {
   );
 
   test(
+    'activeDeadlineSeconds prevents the late start of a Job whose Pod a quota delays, but max-wait does not',
+    guarded(async (world) => {
+      await world.kubectl('create', 'quota', 'full', '--hard=pods=0');
+      await world.kubectl(
+        'wait',
+        'quota/full',
+        '--for=jsonpath={.status.hard.pods}=0',
+        '--timeout=150s',
+      );
+      await createJob(world, 'late', { ...SCOPE, ...NO_WAIT });
+      await createJob(world, 'limited', { ...SCOPE, ...NO_WAIT }, { activeDeadlineSeconds: 3 });
+      expect(await untilCondition(world, 'limited', 'Failed')).toMatchObject({
+        reason: 'DeadlineExceeded',
+      });
+
+      await world.kubectl('delete', 'quota', 'full');
+      await finish(world, await untilAttempt(world, 1));
+      await untilCondition(world, 'late', 'Complete');
+      expect(world.logs.events('started')).toHaveLength(1);
+    }),
+  );
+
+  test(
     'a Job with max-wait: 0s gets a free lock, and its retry does not time out',
     guarded(async (world) => {
       await createJob(world, 'job', { ...SCOPE, ...NO_WAIT });

@@ -8,6 +8,9 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
   backoffLimit: 2
+  # A quota, a missing node or an image pull can delay the migration until after Helm has given up. To prevent that, set
+  # this deadline below Helm's --timeout. It also stops a migration that is still running.
+  # activeDeadlineSeconds: 270
   template:
     metadata:
       labels:
@@ -17,7 +20,7 @@ spec:
       annotations:
         # Keeps the lock between retries, so that the application waits for the last attempt.
         leasehold.dev/scope: job
-        # Less than Helm's --timeout, so that the migration cannot start after Helm has given up.
+        # Fails the hook before Helm's --timeout of 5m if the lock stays taken. It counts from the Pod's creation.
         leasehold.dev/max-wait: 4m
     spec:
       # Optional on Kubernetes 1.36 and later, where leasehold's chart adds the gate.
