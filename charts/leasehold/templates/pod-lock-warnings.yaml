@@ -68,6 +68,9 @@ spec:
         dyn(object).spec.?podManagementPolicy.orValue('') == 'OrderedReady' ? 1 :
         variables.statedUnavailable == 0 && string(variables.strategy.?rollingUpdate.?maxSurge.orValue(dyn(0))) in ['0', '0%'] ? 1 :
         variables.statedUnavailable
+    # How long a replaced run can keep its lock: its grace period, and the handover.
+    - name: replacementSeconds
+      expression: int(variables.spec.terminationGracePeriodSeconds) + 10
   validations:
     {{- /* A validation has one message, so this reports up to five keys at a time. */}}
     {{- range until 5 }}
@@ -119,6 +122,14 @@ spec:
       messageExpression: >-
         "without a probe, leasehold.dev/until: ready releases the lock as soon as the containers start: " +
         "add a probe, for example set 'readinessProbe: { tcpSocket: { port: 8080 } }' in " + variables.path + 'spec.containers[0]'
+    # Behind a holder that is terminating, a Job waits 30 s beyond its max-wait.
+    - expression: >-
+        variables.kind != 'CronJob' || dyn(object).spec.concurrencyPolicy != 'Replace' || !variables.hasMaxWait ||
+        variables.until in ['', 'ready'] || variables.maxHolders > 1 ||
+        duration(variables.annotations['leasehold.dev/max-wait']).getSeconds() + 30 >= variables.replacementSeconds
+      messageExpression: >-
+        'with concurrencyPolicy: Replace, the new run can time out while the old run still holds the lock during its grace period, so that neither finishes: ' +
+        "set 'leasehold.dev/max-wait: " + string(variables.replacementSeconds) + "s' in " + variables.path + 'metadata.annotations'
     # A rolling update stops a ready Pod only while more than replicas - maxUnavailable are ready, and only holders can be ready.
     - expression: >-
         !(variables.kind in ['Deployment', 'StatefulSet', 'DaemonSet']) || variables.until != 'end' ||

@@ -4,6 +4,7 @@ import { list, objectAt, type Json } from '../../util/lenient-json.ts';
 import type { Admission } from './admission.ts';
 import { jobProblem } from './jobs.ts';
 import { keyProblems, misspeltGate } from './keys.ts';
+import { replacementProblems } from './replacement.ts';
 import { rolloutProblems } from './rollout.ts';
 import { bad, setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
@@ -43,6 +44,7 @@ export function* workloadProblems(
   const ofJob = jobProblem(workload, request, admission);
   if (ofJob) yield ofJob;
   if (request.untilReady && !delaysReadiness(spec)) yield missingProbe(workload);
+  yield* replacementProblems(workload, request);
   yield* rolloutProblems(workload, request);
 }
 

@@ -42,6 +42,7 @@ export type WorkloadProblem = Problem<
   | 'job-parallelism'
   | 'job-managed-by'
   | 'job-locks-disabled'
+  | 'replace-timeout'
   | 'node-name'
   | 'unwatched-namespace'
   | 'ready-without-probe'

@@ -16,6 +16,7 @@ const TEMPLATES = KINDS.filter((kind) => kind !== 'Pod');
 const LOCK = prefixed({ lock: 'database' });
 const PERMITS = prefixed({ permits: '2' });
 const READY = { annotations: prefixed({ until: 'ready' }) };
+const NO_WAIT = { 'max-wait': '0s' };
 const PROBE = { tcpSocket: { port: 80 } };
 const INIT = { ...CONTAINER, name: 'init' };
 const SIDECAR = { ...INIT, restartPolicy: 'Always' };
@@ -56,6 +57,14 @@ function rolling(
   };
 }
 
+function replacing(options: Texts, terminationGracePeriodSeconds?: number): WorkloadOptions {
+  return {
+    annotations: prefixed(options),
+    spec: { terminationGracePeriodSeconds },
+    workloadSpec: { concurrencyPolicy: 'Replace' },
+  };
+}
+
 function ownedBy(apiVersion: string, kind: string): WorkloadOptions {
   const ownerReferences = [{ apiVersion, kind, name: 'a', uid: 'a', controller: true }];
   return { annotations: prefixed({ permit: '2' }), metadata: { ownerReferences } };
@@ -63,6 +72,20 @@ function ownedBy(apiVersion: string, kind: string): WorkloadOptions {
 
 /** Manifests that must cause no warning. */
 export const CORRECT = [
+  ...cases(
+    ['CronJob'],
+    [],
+    [
+      replacing({}),
+      replacing(NO_WAIT, 20),
+      replacing({ 'max-wait': '10s' }),
+      replacing({ 'max-wait': '1h' }, 3_620),
+      replacing({ ...NO_WAIT, mode: 'read' }),
+      replacing({ ...NO_WAIT, permits: '2' }),
+      { ...replacing({ ...NO_WAIT, until: 'ready' }), spec: { initContainers: [INIT] } },
+      { ...replacing(NO_WAIT), workloadSpec: { concurrencyPolicy: 'Forbid' } },
+    ],
+  ),
   ...cases(
     KINDS,
     [],
@@ -183,6 +206,15 @@ export const CORRECTABLE = [
   ...cases(TEMPLATES, ['missing-gate'], [{ gates: [] }]),
   ...cases(KINDS, ['misspelt-gate'], [{ gates: ['leasehold.dev/lock', 'leasehold.io/lock'] }]),
   ...cases(['Job'], ['misspelt-gate'], [{ gates: ['leasehold.dev/database'] }]),
+  ...cases(
+    ['CronJob'],
+    ['replace-timeout'],
+    [
+      replacing({ ...NO_WAIT, scope: 'job', 'on-timeout': 'skip' }),
+      replacing({ ...NO_WAIT, permits: '1' }, 21),
+      replacing({ 'max-wait': '1h' }, 3_621),
+    ],
+  ),
   ...cases(TEMPLATES, ['node-name'], [{ spec: { nodeName: 'a' } }]),
   ...cases(
     KINDS,
