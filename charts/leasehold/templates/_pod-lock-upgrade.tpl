@@ -13,16 +13,9 @@ name stands for all namespaces.
 {{- toJson $namespaces -}}
 {{- end -}}
 
-{{/*
-If this upgrade ends Pod locks in some namespace: JSON with the name of the installed `deployment`, and the scopes `before` and
-`after`. Otherwise `{}`, as always with `helm template` and Argo CD, where lookups find nothing. Never an empty text, for which
-`fromJson` returns a map with an error, which counts as true.
-*/}}
-{{- define "leasehold.podLockReduction" -}}
-{{- $reduction := dict -}}
-{{- $args := concat (include "leasehold.operatorArgs" . | fromJsonArray) (.Values.operator.extraArgs | default list) -}}
-{{- $after := include "leasehold.podLockScope" (ternary $args list .Values.operator.enabled) | fromJsonArray -}}
-{{- if and .Release.IsUpgrade (not (has "" $after)) -}}
+{{/* JSON with the name of the installed operator's `deployment`, and its `args`. `{}` if no operator has Pod locks. */}}
+{{- define "leasehold.installedOperator" -}}
+{{- $installed := dict -}}
 {{- $namespace := include "leasehold.namespace" . -}}
 {{- $live := lookup "apps/v1" "Deployment" $namespace (include "leasehold.operator" .) -}}
 {{- if and (not $live) .Values.operator.enabled .Chart.IsRoot -}}
@@ -35,9 +28,27 @@ If this upgrade ends Pod locks in some namespace: JSON with the name of the inst
 {{- end -}}
 {{- end -}}
 {{- range dig "spec" "template" "spec" "containers" list $live -}}
-{{- $before := include "leasehold.podLockScope" (.args | default list) | fromJsonArray -}}
+{{- if has "--pod-locks" (.args | default list) -}}
+{{- $installed = dict "deployment" $live.metadata.name "args" .args -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $installed -}}
+{{- end -}}
+
+{{/*
+If this upgrade ends Pod locks in some namespace: JSON with the name of the installed `deployment`, `hadJobLocks`, and the scopes
+`before` and `after`. Otherwise `{}`, as always with `helm template` and Argo CD, where lookups find nothing. Never an empty text, for which
+`fromJson` returns a map with an error, which counts as true.
+*/}}
+{{- define "leasehold.podLockReduction" -}}
+{{- $reduction := dict -}}
+{{- $args := concat (include "leasehold.operatorArgs" . | fromJsonArray) (.Values.operator.extraArgs | default list) -}}
+{{- $after := include "leasehold.podLockScope" (ternary $args list .Values.operator.enabled) | fromJsonArray -}}
+{{- if and .Release.IsUpgrade (not (has "" $after)) -}}
+{{- with include "leasehold.installedOperator" . | fromJson -}}
+{{- $before := include "leasehold.podLockScope" .args | fromJsonArray -}}
 {{- if gt (concat $before $after | uniq | len) (uniq $after | len) -}}
-{{- $reduction = dict "deployment" $live.metadata.name "before" $before "after" $after -}}
+{{- $reduction = dict "deployment" .deployment "before" $before "after" $after "hadJobLocks" (has "--job-locks" .args) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -36,10 +36,20 @@
 {{- with $reduction := include "leasehold.podLockReduction" . | fromJson }}
 {{- with include "leasehold.abandonedPods" . | fromJsonArray }}
 {{- fail (printf `this upgrade %s, but Pods still use them, such as %s (%d in all). Waiting Pods would never start, and new Pods could run without their lock.
-To keep Pod locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.enabled=true,operator.podLocks=true --set-json 'operator.namespaces=%s'
+To keep Pod locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.enabled=true,operator.podLocks=true%s --set-json 'operator.namespaces=%s'
 To stop using them, first remove the Pods: see "Uninstall" in docs/guides/pod-locks.md
 To upgrade anyway, for example because another Helm release will manage these Pods, first run: kubectl delete deployment %s -n %s`
-  (include "leasehold.reductionText" $reduction) (first .) (len .) (compact $reduction.before | toJson) $reduction.deployment (include "leasehold.namespace" $)) }}
+  (include "leasehold.reductionText" $reduction) (first .) (len .) (ternary ",operator.jobLocks=true" "" $reduction.hadJobLocks)
+  (compact $reduction.before | toJson) $reduction.deployment (include "leasehold.namespace" $)) }}
+{{- end }}
+{{- end }}
+{{- with $removal := include "leasehold.jobLockRemoval" . | fromJson }}
+{{- with include "leasehold.abandonedJobs" . | fromJsonArray }}
+{{- fail (printf `this upgrade turns Job locks off, but Jobs still use them, such as %s (%d in all). A Job would lose its lock between retries, and could start after its max-wait.
+To keep Job locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.podLocks=true,operator.jobLocks=true
+To stop using them, remove the annotations leasehold.dev/scope, max-wait and on-timeout from your Pod templates, and let these Jobs finish.
+To upgrade anyway, first run: kubectl delete deployment %s -n %s`
+  (first .) (len .) $removal.deployment (include "leasehold.namespace" $)) }}
 {{- end }}
 {{- end }}
 {{- end }}
