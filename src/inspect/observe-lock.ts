@@ -39,6 +39,7 @@ export function observeLock(
     beyondQueue: served
       ? served.waiting - queue.length
       : snapshot.podLocks.beyondQueue(facts).length,
+    pods: snapshot.podLocks.stateOf(facts),
     probableHolder: probable.find(
       ({ attempt, sessionState }) => attempt === unreadableHolders[0] && sessionState === 'live',
     ),

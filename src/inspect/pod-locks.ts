@@ -113,6 +113,11 @@ export class PodLocks {
     return this.#pods.get(uid);
   }
 
+  /** Undefined if no Pod holds, requests or has lost the lock. */
+  stateOf(lock: LockFacts): PodLockState | undefined {
+    return this.#states.get(keyOf(lock));
+  }
+
   /** The Pods of the snapshot's namespaces that wait for a lock. The lock may be in another namespace. */
   get waiting(): WaitingPod[] {
     return this.unfinished.filter(isWaiting);
@@ -139,12 +144,12 @@ export class PodLocks {
   /** The Pods that wait for the lock and have no entry in its record, in order. */
   beyondQueue(lock: LockFacts): WaitingPod[] {
     const queued = new Set(lock.queue.map((entry) => podOfEntry(entry)?.uid));
-    return this.#states.get(keyOf(lock))?.waiting.filter(({ uid }) => !queued.has(uid)) ?? [];
+    return this.stateOf(lock)?.waiting.filter(({ uid }) => !queued.has(uid)) ?? [];
   }
 
   /** The part of a lock's view that is not in its record. Null if no Pod holds the lock or waits for it. */
   lockView(lock: LockFacts): LockPodsView | null {
-    const state = this.#states.get(keyOf(lock));
+    const state = this.stateOf(lock);
     if (!state && !hasPodEntry(lock)) return null;
     const problems = (state && this.#problems.get(state)) ?? [];
     return {

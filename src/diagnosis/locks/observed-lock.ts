@@ -1,6 +1,7 @@
 import type { Entry } from '../../protocol/entry.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import type { ProcessRef } from '../remedies.ts';
 
@@ -40,6 +41,8 @@ export interface ObservedLock extends Pick<
   readonly queue: readonly ObservedEntry[];
   /** The number of waiters for which `queue` has no room. */
   readonly beyondQueue: number;
+  /** Set if Pods hold or request the lock by their label. */
+  readonly pods?: PodLockState | undefined;
   /** The live process that the first unreadable holder probably belongs to. */
   readonly probableHolder: ProcessRef | undefined;
   /** Since when the lock has had the same holders, and waiters if it has any. */

@@ -1,6 +1,7 @@
 import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { backoffRemedy } from '../pod-locks/jobs.ts';
 import { holderDeletion } from '../pod-locks/remedies.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
@@ -47,7 +48,7 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
       since,
       entry: oldest,
       cause: `${stalled}: ${listed(names, 3)} ${names.length === 1 ? 'holds' : 'hold'} it, and ${waitingText(lock)}`,
-      remedy: heldLongRemedy(lock, oldest),
+      remedy: (lock.pods && backoffRemedy(lock.pods, oldest)) ?? heldLongRemedy(lock, oldest),
     };
   }
   const who = ownerName(first, lock);

@@ -1,5 +1,4 @@
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { jobHolds, type JobHold } from '../../protocol/pod-lock/job-hold.ts';
 import {
   isCopied,
   podLockStates,
@@ -15,7 +14,7 @@ import {
 } from './holder-end.ts';
 import { idleHolder } from './holder-work.ts';
 import type { Holder } from './holder.ts';
-import { idleJob, isIdle } from './jobs.ts';
+import { idleHolds, idleJob } from './jobs.ts';
 import type { PodLockProblem } from './kinds.ts';
 import { rolloutDeadlock } from './rollout.ts';
 import { lostLocks, requestProblem } from './unlocked.ts';
@@ -37,7 +36,8 @@ export interface PodLockDiagnosis {
  * Reports each breach of two invariants:
  *
  * - A Pod that requests a lock and may run is a holder, unless its own option has ended the hold.
- * - A waiter is behind a holder that is visibly working. The diagnosis of processes covers holders that are not Pods.
+ * - A waiter is behind a holder that is visibly working, or behind a Job in its backoff.
+ *   The diagnosis of processes covers holders that are not Pods.
  *
  * @param now - in milliseconds since the epoch. A wrong clock only changes when a problem is shown
  */
@@ -78,10 +78,6 @@ export function unreleasedHolders(locks: readonly PodLockState[]): LocatedProble
       .filter(({ pod }) => pod.end === 'proven')
       .map((problem) => ({ lock, problem })),
   );
-}
-
-function idleHolds(lock: PodLockState): JobHold[] {
-  return jobHolds(lock.record).filter((hold) => isIdle(lock, hold));
 }
 
 function holderProblems(lock: PodLockState, now: number): PodLockProblem[] {

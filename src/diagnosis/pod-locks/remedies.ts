@@ -1,4 +1,5 @@
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
+import type { JobHold } from '../../protocol/pod-lock/job-hold.ts';
 import type { Command, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
 
@@ -19,6 +20,13 @@ export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
   return {
     text: "to see the Pod's Events",
     command: ['kubectl', 'describe', 'pod', name, '-n', namespace],
+  };
+}
+
+export function showJobEvents({ namespace, name }: JobHold['job']): RemedyStep {
+  return {
+    text: "to see the Job's Events",
+    command: ['kubectl', 'describe', 'job', name, '-n', namespace],
   };
 }
 

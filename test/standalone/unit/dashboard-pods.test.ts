@@ -131,7 +131,11 @@ describe("Pod locks in the dashboard's problem list", () => {
     ],
     'holder-ending': ['ending', held(), pod('holder', { ...RUNNING, end: 'unproven' }), pod('a')],
     'holder-copied': ['copied', held({ name: 'prod/holder', in: 'prod' })],
-    'job-idle': ['Job idle', held({ job: 'migrate/1', in: 'ns' })],
+    'job-idle': [
+      'Job idle',
+      held({ job: 'migrate/1', in: 'ns' }),
+      pod('holder', { ...RUNNING, end: 'proven', reportedAt: AT - 640_000 }),
+    ],
     'other-gate': ['other gate', [], pod('a', { otherGates: ['kueue'] })],
     paused: ['paused', [paused], pod('a')],
     'holder-node-lost': ['node lost', held(), pod('holder', { ...RUNNING, nodeNotReadySince: AT })],

@@ -228,7 +228,7 @@ describe('doctor', () => {
           }),
           [],
         ),
-        [],
+        [{ ...holder, end: 'proven', reportedAt: AT - 640_000 }],
       ),
       'kubectl delete job migrate -n ns',
     ],

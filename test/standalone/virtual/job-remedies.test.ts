@@ -1,8 +1,10 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PodLockProblem } from '../../../src/diagnosis/pod-locks/kinds.ts';
+import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import type { TestOperator } from '../unit/operator-world.ts';
 import { JobLockWorld } from './job-lock-world.ts';
 import { noticesAbout } from './pod-lock-world.ts';
+import { must } from './world/helpers.ts';
 
 let world: JobLockWorld;
 let operator: TestOperator;
@@ -23,10 +25,48 @@ async function deleteJob({ remedy }: PodLockProblem): Promise<void> {
   await world.time.advance(3_000);
 }
 
+/** The problems that `describe` shows besides those of Pods. */
+function lockProblems() {
+  const snapshot = world.snapshot();
+  return new Diagnosis(snapshot).of(must(snapshot.lockNamed('default', 'database')));
+}
+
+test.for(['failed', 'evicted'])(
+  'the longest backoff causes no warning and no advice to delete, if the Pod is %s',
+  async (end) => {
+    await world.runAndFail('job-1');
+    if (end === 'evicted') await world.remove('job-1');
+    for (let seconds = 0; seconds < 600; seconds += 20) {
+      await world.time.advance(20_000);
+      expect(world.problems()).toEqual([]);
+      expect(lockProblems()).toMatchObject([
+        {
+          severity: 'info',
+          remedy: [{}, { command: ['kubectl', 'describe', 'job', 'job', '-n', 'default'] }],
+        },
+      ]);
+    }
+    await world.podsOfJobs('job-2');
+    await world.expectSolved('job-2');
+    expect(noticesAbout(operator, 'next')).toEqual([expect.stringContaining('WaitingForLock')]);
+  },
+);
+
+test('a retry that waits for a force-deleted Pod is explained, and starts by itself', async () => {
+  await world.start('job-1');
+  await world.remove('job-1');
+  await world.podsOfJobs('job-2');
+  expect(await world.expectProblem('holder-missing', 32_000)).toMatchObject({
+    pod: { name: 'job-1' },
+  });
+  await world.time.advance(20_000);
+  await world.expectSolved('job-2');
+});
+
 test('a Job without a Pod is reported to its waiter, and its deletion frees the lock', async () => {
   await world.runAndFail('job-1');
   expect(world.problems()).toEqual([]);
-  const problem = await world.expectProblem('job-idle');
+  const problem = await world.expectProblem('job-idle', 640_000);
   expect(noticesAbout(operator, 'next').join()).toContain(
     'JobWithoutPod: Job job holds lock database',
   );
@@ -36,7 +76,7 @@ test('a Job without a Pod is reported to its waiter, and its deletion frees the 
 
 test('a Job without a Pod is no longer reported once its retry runs', async () => {
   await world.runAndFail('job-1');
-  await world.expectProblem('job-idle', 600_000);
+  await world.expectProblem('job-idle', 640_000);
   await world.podsOfJobs('job-2');
   await world.expectSolved('job-2');
 });

@@ -18,14 +18,14 @@ export class PodRemedyWorld extends PodLockWorld {
     return seconds(wallTimeOf(this.time));
   }
 
-  problems(): PodLockProblem[] {
+  snapshot(): Snapshot {
     const pods = this.handler.store.list('pods').flatMap((pod) => lockingPod(pod) ?? []);
     const list = { pods, listed: 'all', namespace: 'default' } as const;
-    const { podLocks } = new Snapshot(
-      this.leases('lock').map(factsOf),
-      wallTimeOf(this.time),
-      list,
-    );
+    return new Snapshot(this.leases('lock').map(factsOf), wallTimeOf(this.time), list);
+  }
+
+  problems(): PodLockProblem[] {
+    const { podLocks } = this.snapshot();
     return podLocks.problems().map(({ problem }) => problem);
   }
 
