@@ -19,7 +19,9 @@ const READ_LOGS = "check the Pod's Events and logs, or delete the Pod";
 
 /** Says why a holder that is not terminating does no visible work. Undefined if it works, or may be about to. */
 export function idleHolder(holder: Holder, now: number): PodLockProblem | undefined {
-  const heldMs = now - (holder.pod.ungatedAt ?? holder.entry.since ?? now);
+  const { ungatedAt, createdAt } = holder.pod;
+  // The entry of a Job's retry is dated from the start of the Job's hold.
+  const heldMs = now - (ungatedAt ?? Math.max(holder.entry.since ?? now, createdAt));
   if (heldMs < REACTION_MS) return waitsForItself(holder);
   if (holder.pod.isGated) return stillGated(holder);
   return (

@@ -1,5 +1,5 @@
 import { withField, type Entry } from '../entry.ts';
-import { annotated, type Lease } from '../lease.ts';
+import { annotated, microTime, type Lease } from '../lease.ts';
 import {
   HOLDER_PREFIX,
   parseRecord,
@@ -73,6 +73,8 @@ export function joinedLease(
   now: string,
 ): Lease {
   const fence = entries.find((entry) => !ended.includes(entry))?.fence ?? record.version + 1n;
+  // The hold belongs to the Job, so a retry does not restart it.
+  const since = microTime(Math.min(...entries.map((entry) => entry.since ?? Date.parse(now))));
   const changes: Record<string, string | null> = {};
   for (const { id } of ended) {
     changes[HOLDER_PREFIX + id] = null;
@@ -82,7 +84,7 @@ export function joinedLease(
     // An older operator queues each Pod of a Job.
     const queued = record.queue.find((entry) => podOfEntry(entry)?.uid === pod.uid);
     if (queued) changes[QUEUE_PREFIX + queued.id] = null;
-    const text = withField(formatPodEntry(pod, session, undefined, now), 'joined', '1');
+    const text = withField(formatPodEntry(pod, session, undefined, since), 'joined', '1');
     changes[HOLDER_PREFIX + podAttemptId(0, session.name)] = withField(
       text,
       'fence',

@@ -105,3 +105,16 @@ test('a hold that outlasts its limit is blamed on the operator', async () => {
   await world.operate();
   await world.expectSolved('next');
 });
+
+test("a retry does not restart the duration of its Job's hold", async () => {
+  const holders = () => {
+    const snapshot = world.snapshot();
+    return snapshot.lock(must(snapshot.lockNamed('default', 'database'))).holders;
+  };
+  const { since } = must(holders()[0]);
+  await world.runAndFail('job-1');
+  await world.time.advance(400_000);
+  await world.podsOfJobs('job-2');
+  expect(holders()).toMatchObject([{ podLock: { name: 'job-2' }, since }]);
+  expect(world.problems()).toEqual([]);
+});
