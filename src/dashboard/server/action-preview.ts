@@ -101,7 +101,7 @@ async function previewTakeFromPod(
   if (holder.job !== undefined && !mayBeCopied(holder, lock)) {
     const said = [
       `Job ${holder.job} holds the lock across its Pods. The next holder may find its work unfinished, or run concurrently with ${name}.`,
-      'Delete the Job instead: the operator releases the lock when its Pods have ended.',
+      'Delete the Job instead, with --cascade=foreground --wait=false: the operator releases the lock when its Pods have ended.',
     ];
     return { facts, said, risk: UNSAFE };
   }

@@ -2,7 +2,7 @@ import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { backoffRemedy } from '../pod-locks/jobs.ts';
-import { holderDeletion } from '../pod-locks/remedies.ts';
+import { holderDeletion, holdingJob } from '../pod-locks/remedies.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
 import { revokeSession, stopProcess } from '../remedies.ts';
@@ -106,12 +106,13 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
   const who = ownerName(holder, lock);
   const pod = podOfEntry(holder);
   if (pod) {
+    const listedPod = lock.pods?.findPod(pod.uid);
     // The entry may have been restored from another namespace's backup. Its Pod then works under another lock.
     return pod.namespace === lock.namespace
       ? [
           {
-            text: `if ${who} should have finished by now, delete ${pod.job ? 'its Job' : 'that Pod'}`,
-            command: holderDeletion(pod),
+            text: `if ${who} should have finished by now, delete ${holdingJob(pod, listedPod) ? 'its Job' : 'that Pod'}`,
+            command: holderDeletion(pod, listedPod),
           },
         ]
       : [

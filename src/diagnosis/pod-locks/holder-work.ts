@@ -6,7 +6,14 @@ import { LOCK_LABEL, UNTIL_ANNOTATION } from '../../protocol/pod-lock/request.ts
 import { spanText } from '../../util/duration.ts';
 import { holdsText, isAwaited, type Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem, type PodLockProblemKind } from './kinds.ts';
-import { holderDeletion, notProcessed, passLockOn, replacePod, showEvents } from './remedies.ts';
+import {
+  holderDeletion,
+  holdingJob,
+  notProcessed,
+  passLockOn,
+  replacePod,
+  showEvents,
+} from './remedies.ts';
 
 /** A holder normally starts and becomes ready within this time, including the image pull. */
 const STARTUP_MS = 300_000;
@@ -52,8 +59,8 @@ function stillGated(holder: Holder): PodLockProblem | undefined {
   // The pause is reported as a problem of its own.
   if (isLockPaused(lock.record?.resized)) return undefined;
   const skip = {
-    text: `if the operator keeps failing to ungate this Pod, but not others, delete the ${holder.options.job ? 'Job' : 'Pod'} to free the lock`,
-    command: holderDeletion(holder.options),
+    text: `if the operator keeps failing to ungate this Pod, but not others, delete the ${holdingJob(holder.options, pod) ? 'Job' : 'Pod'} to free the lock`,
+    command: holderDeletion(holder.options, pod),
   };
   return notProcessed(pod, `${holdsText(holder)}, but is still gated`, skip);
 }
@@ -176,10 +183,11 @@ function deletable(
   fix: string,
 ): PodLockProblem {
   const { pod, options } = holder;
-  const text = options.job ? `${fix}. The Job keeps the lock if you delete only its Pod` : fix;
+  const job = holdingJob(options, pod);
+  const text = job ? `${fix}. The Job keeps the lock if you delete only its Pod` : fix;
   return podProblem(kind, pod, {
     cause: `${holdsText(holder)}, but ${symptom}`,
-    remedy: [{ text }, showEvents(pod), passLockOn(options)],
-    isFixedByDeletion: !options.job,
+    remedy: [{ text }, showEvents(pod), passLockOn(options, pod)],
+    isFixedByDeletion: !job,
   });
 }

@@ -1,5 +1,6 @@
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { JobHold } from '../../protocol/pod-lock/job-hold.ts';
+import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import type { Command, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
 
@@ -10,10 +11,36 @@ export function deletion({ namespace, name }: ProblemPod): Command {
   return ['kubectl', 'delete', 'pod', name, '-n', namespace];
 }
 
-/** The deletion that ends a hold. With `scope: job`, the replacement of a deleted Pod would keep the lock. */
-export function holderDeletion(holder: EntryPod): Command {
-  const { job, namespace } = holder;
-  return job ? ['kubectl', 'delete', 'job', job.name, '-n', namespace] : deletion(holder);
+/**
+ * If a finalizer keeps the Job, a default deletion hangs and leaves the Pods. A foreground deletion removes the Pods
+ * first, even those of a Job that is already terminating.
+ */
+export function jobDeletion({ namespace, name }: JobHold['job']): Command {
+  return [
+    'kubectl',
+    'delete',
+    'job',
+    name,
+    '-n',
+    namespace,
+    '--cascade=foreground',
+    '--wait=false',
+  ];
+}
+
+/** The Job that would keep the lock if only this Pod were deleted. A Pod that was orphaned has none. */
+export function holdingJob(
+  { job, namespace }: EntryPod,
+  pod?: LockingPod,
+): JobHold['job'] | undefined {
+  const isOrphaned = pod !== undefined && pod.ownerJob === undefined && pod.end === undefined;
+  return job && !isOrphaned ? { ...job, namespace } : undefined;
+}
+
+/** The deletion that ends a hold. */
+export function holderDeletion(holder: EntryPod, pod?: LockingPod): Command {
+  const job = holdingJob(holder, pod);
+  return job ? jobDeletion(job) : deletion(holder);
 }
 
 export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
@@ -30,8 +57,8 @@ export function showJobEvents({ namespace, name }: JobHold['job']): RemedyStep {
   };
 }
 
-export function passLockOn(holder: EntryPod): RemedyStep {
-  return { text: 'to free the lock for the next waiter', command: holderDeletion(holder) };
+export function passLockOn(holder: EntryPod, pod?: LockingPod): RemedyStep {
+  return { text: 'to free the lock for the next waiter', command: holderDeletion(holder, pod) };
 }
 
 export function replacePod(pod: ProblemPod): RemedyStep {

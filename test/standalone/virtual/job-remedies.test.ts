@@ -19,10 +19,23 @@ beforeEach(async () => {
 
 /** Runs the last command of the remedy, and acts as the garbage collector. */
 async function deleteJob({ remedy }: PodLockProblem): Promise<void> {
-  expect(remedy.at(-1)?.command?.join(' ')).toBe('kubectl delete job job -n default');
+  expect(remedy.at(-1)?.command?.join(' ')).toBe(
+    'kubectl delete job job -n default --cascade=foreground --wait=false',
+  );
   world.jobs.delete('job');
   await world.remove('job-1');
   await world.time.advance(3_000);
+}
+
+/** Acts as `kubectl delete job --cascade=orphan`. */
+async function orphan(job: string): Promise<void> {
+  world.jobs.delete(job);
+  await world.request({
+    method: 'PATCH',
+    path: `/api/v1/namespaces/default/pods/${job}-1`,
+    contentType: 'application/merge-patch+json',
+    body: { metadata: { ownerReferences: null } },
+  });
 }
 
 /** The problems that `describe` shows besides those of Pods. */
@@ -117,4 +130,10 @@ test("a retry does not restart the duration of its Job's hold", async () => {
   await world.podsOfJobs('job-2');
   expect(holders()).toMatchObject([{ podLock: { name: 'job-2' }, since }]);
   expect(world.problems()).toEqual([]);
+});
+
+test('the remedy for a holder that has lost its Job deletes the Pod', async () => {
+  await orphan('job');
+  await world.carryOut(await world.expectProblem('holder-not-ready', 310_000));
+  await world.expectSolved('next');
 });
