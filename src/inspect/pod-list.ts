@@ -39,11 +39,7 @@ export async function listPods(
   signal?: AbortSignal,
 ): Promise<PodList> {
   const { namespace, lock } = scope;
-  const limited: Requests = {
-    request: (request) => requests.request({ ...request, deadline: PAGE_DEADLINE_MS }),
-    openWatch: (...request) => requests.openWatch(...request),
-    close: () => requests.close(),
-  };
+  const limited = withPageDeadline(requests);
   let failure: string | undefined;
   const list = async (within: string | undefined) => {
     const outcome = await collect(limited, podCollection(within, lock), lockingPod, signal);
@@ -56,6 +52,15 @@ export async function listPods(
   const lists = await Promise.all([...podNamespaces(namespace, facts)].map(list));
   const allowed = lists.filter((pods) => pods !== undefined);
   return { pods: allowed.flat(), listed: allowed.length > 0 ? 'some' : 'none', failure, namespace };
+}
+
+/** For lists that are optional. */
+export function withPageDeadline(requests: Requests): Requests {
+  return {
+    request: (request) => requests.request({ ...request, deadline: PAGE_DEADLINE_MS }),
+    openWatch: (...request) => requests.openWatch(...request),
+    close: () => requests.close(),
+  };
 }
 
 interface WatchDeps {

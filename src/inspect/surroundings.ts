@@ -28,6 +28,23 @@ export function eventsOfPod(
   return listEvents(transport, pod.namespace, `involvedObject.uid=${pod.uid}`);
 }
 
+/** The readable Events of an object with these reasons, oldest first. Sends one GET for each reason. */
+export async function eventsWithReasons(
+  requests: Requests,
+  { namespace, uid }: { readonly namespace: string; readonly uid: string },
+  reasons: readonly string[],
+): Promise<(EventView & { readonly at: number })[]> {
+  const lists = await Promise.all(
+    reasons.map((reason) =>
+      listEvents(requests, namespace, `involvedObject.uid=${uid},reason=${reason}`),
+    ),
+  );
+  return lists
+    .flatMap((events) => events ?? [])
+    .map((event) => ({ ...event, at: Date.parse(event.time ?? '') || 0 }))
+    .sort((a, b) => a.at - b.at);
+}
+
 async function listEvents(transport: Requests, namespace: string, fieldSelector: string) {
   const outcome = await transport.request<{ readonly items?: readonly KubernetesEvent[] }>({
     method: 'GET',

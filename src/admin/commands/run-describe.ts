@@ -1,13 +1,20 @@
+import { remedyText, type Problem } from '../../diagnosis/problem.ts';
 import { Diagnosis } from '../../inspect/diagnosis.ts';
+import type { Facts } from '../../inspect/facts.ts';
+import { readBlockedRetries, readSkippedRuns } from '../../inspect/job-lock-problems.ts';
 import { withoutLease } from '../../inspect/served.ts';
 import { hasRestarted, readPods } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
+import type { Cluster } from '../../kube/cluster.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { description } from '../output/description.ts';
 import { jsonLines } from '../../cli-runtime/output/json.ts';
 import { printLines } from '../../cli-runtime/output/stdout.ts';
+import { commandText } from '../../cli-runtime/output/command-line.ts';
+import { printable } from '../../cli-runtime/output/text.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import { withLocks } from './with-locks.ts';
 
 export interface DescribeFlags extends ClusterFlags {
@@ -21,7 +28,10 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
   const cluster = await openCluster(flags);
   return withLocks(cluster, flags, { name: 'describe', lock: name }, async (locks) => {
     const found = await locks.find(name);
-    if (!found) return EXIT.noSuchName;
+    if (!found) {
+      if (flags.server === undefined) await printSkippedRuns(cluster, name);
+      return EXIT.noSuchName;
+    }
     const { snapshot, facts } = found;
     const { at } = snapshot;
     const view = snapshot.view(facts);
@@ -46,10 +56,40 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
             nodes: Object.fromEntries(nodes),
             events: events ?? null,
           })
-        : description(view, { nodes, events, at, problems: diagnosis.of(facts) }),
+        : description(view, {
+            nodes,
+            events,
+            at,
+            problems: await readProblems(cluster, diagnosis, facts),
+          }),
     );
     return 0;
   });
+}
+
+async function readProblems(
+  { transport, namespace }: Cluster,
+  diagnosis: Diagnosis,
+  facts: Facts,
+): Promise<Problem[]> {
+  const problems = diagnosis.of(facts);
+  if (facts.kind !== 'lock' || facts.served) return problems;
+  const { podLocks, at } = diagnosis.snapshot;
+  const state = podLocks.stateOf(facts);
+  const [retries, skips] = await Promise.all([
+    readBlockedRetries(transport, state ? [state] : [], at),
+    readSkippedRuns(transport, { namespace, lock: facts.name }),
+  ]);
+  // A blocked retry is the cause of the long hold, and waiting for it would not help.
+  const others = problems.filter(({ kind }) => kind !== 'held-long' || retries.length === 0);
+  return [...retries, ...others, ...skips];
+}
+
+/** A lock that is free now has no Lease, but may be taken at each scheduled time of a CronJob. */
+async function printSkippedRuns({ transport, namespace }: Cluster, lock: string): Promise<void> {
+  for (const { cause, remedy } of await readSkippedRuns(transport, { namespace, lock })) {
+    printMessage(printable(`${cause}. To fix: ${remedyText(remedy, commandText)}`));
+  }
 }
 
 /**

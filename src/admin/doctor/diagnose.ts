@@ -2,6 +2,7 @@ import type { Cluster } from '../../kube/cluster.ts';
 import { pause } from '../../util/clock.ts';
 import { ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
+import { readBlockedRetries, readSkippedRuns } from '../../inspect/job-lock-problems.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { blockingSessions } from '../../inspect/observe-lock.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -21,6 +22,7 @@ import { checkWorkloads } from './check-workloads.ts';
 import type { Finding, Level } from './finding.ts';
 import { checkGuard } from './check-guard.ts';
 import { checkGuardCache } from './check-guard-cache.ts';
+import { jobLockFinding } from './check-job-locks.ts';
 import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
 import { checkOperator } from './check-operator.ts';
 import { checkPermissions } from './check-permissions.ts';
@@ -121,6 +123,7 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     yield* await checkPermissions(cluster);
     const operator = await checkOperator(cluster);
     yield* await checkAllLeases(cluster, flags, operator);
+    yield* await checkSkippedRuns(cluster, flags);
     yield* await checkWorkloads(
       cluster.transport,
       flags.allNamespaces ? undefined : cluster.namespace,
@@ -158,7 +161,13 @@ async function checkAllLeases(
     const isDeadlocked = findings.length > 0;
     const namespaces = isAllNamespaces ? snapshot.byNamespace() : [[namespace, snapshot] as const];
     for (const [name, one] of namespaces) {
-      const pods = checkPodLocks(name, one, operator, evidence);
+      const retries = await readBlockedRetries(transport, one.podLocks.locks, one.at);
+      const pods = [
+        ...retries.map(jobLockFinding),
+        ...checkPodLocks(name, one, operator, evidence).filter(
+          ({ level }) => level !== 'good' || retries.length === 0,
+        ),
+      ];
       const isUnused = pods.length === 0 && one.facts.every(({ kind }) => kind === 'other');
       if (isAllNamespaces && isUnused) continue;
       const leases = [...checkLeases(one), ...checkElections(one)];
@@ -197,6 +206,19 @@ async function checkAllLeases(
       },
     ];
   }
+}
+
+async function checkSkippedRuns(
+  { transport, namespace }: Cluster,
+  { allNamespaces }: DoctorFlags,
+): Promise<Finding[]> {
+  const problems = await readSkippedRuns(transport, {
+    namespace: allNamespaces ? undefined : namespace,
+  });
+  return problems.map((problem) => {
+    const finding = jobLockFinding(problem);
+    return allNamespaces ? inNamespace(problem.workload.namespace, finding) : finding;
+  });
 }
 
 function inNamespace(namespace: string, finding: Finding): Finding {

@@ -1,4 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
+import { blockedRetry } from '../../../src/diagnosis/pod-locks/blocked-retry.ts';
+import { idleHolds } from '../../../src/diagnosis/pod-locks/jobs.ts';
 import type { PodLockProblem } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import type { TestOperator } from '../unit/operator-world.ts';
@@ -136,4 +138,28 @@ test('the remedy for a holder that has lost its Job deletes the Pod', async () =
   await orphan('job');
   await world.carryOut(await world.expectProblem('holder-not-ready', 310_000));
   await world.expectSolved('next');
+});
+
+const QUOTA = 'pods "job-2" is forbidden: exceeded quota: team, requested: pods=1';
+
+function rejected(message: string, ageMs = 0) {
+  const { podLocks, at } = world.snapshot();
+  const lock = must(podLocks.locks[0]);
+  return blockedRetry(lock, must(idleHolds(lock)[0]), { message, at: at - ageMs }, at);
+}
+
+test('a rejected retry is a deadlock only if the cause is a quota and Pods wait', async () => {
+  await world.runAndFail('job-1');
+  expect(rejected(QUOTA)?.kind).toBe('quota-deadlock');
+  expect(rejected('denied by a webhook')?.kind).toBe('retry-rejected');
+  await world.remove('next');
+  expect(rejected(QUOTA)?.kind).toBe('retry-rejected');
+});
+
+test('a rejection is ignored if the Job has had a Pod since', async () => {
+  operator.stop();
+  await world.runAndFail('job-1');
+  expect(rejected(QUOTA, 10_000)).toBeUndefined();
+  await world.podsOfJobs('job-2');
+  expect(rejected(QUOTA)).toBeUndefined();
 });
