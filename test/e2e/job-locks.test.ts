@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { helm, killOperator } from '../../harness/pods/operator.ts';
 import { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
+import { testHolderWithFinalizer, testQuotaDeadlock } from './job-lock-remedies.ts';
 import {
   createJob,
   expectAfter,
@@ -66,6 +67,14 @@ describe.concurrent('Job locks', () => {
   test(
     'a CronJob skips a run with an Event and a metric, and its manual run fails',
     guarded((world) => testSkippedRun(world, home)),
+  );
+  test(
+    "doctor's remedy lets a retry run whose quota the waiters have filled",
+    guarded(testQuotaDeadlock),
+  );
+  test(
+    'the advised deletion frees the lock of a Job that a finalizer keeps',
+    guarded(testHolderWithFinalizer),
   );
   test(
     'two CronJobs and a manual run take turns, and a waiting Pod names the holder',

@@ -22,7 +22,7 @@ async function untilAcquired(world: World, pod: string): Promise<void> {
 }
 
 /** Runs the kubectl command with this verb that a message suggests. */
-async function runSuggested(world: World, message: string, verb: string): Promise<void> {
+export async function runSuggested(world: World, message: string, verb: string): Promise<void> {
   const command = new RegExp(`kubectl (${verb} [^;]+)`).exec(message)?.[1];
   expect(command, message).toBeDefined();
   await world.kubectl(...String(command).replaceAll("'", '').split(' '));

@@ -1,5 +1,6 @@
 import { isOfSameJob } from '../../protocol/pod-lock/entry.ts';
 import type { JobHold } from '../../protocol/pod-lock/job-hold.ts';
+import type { JobName } from '../../protocol/pod-lock/job.ts';
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { jobText } from '../../protocol/pod-lock/pod-text.ts';
 import { MAX_JOB_IDLE_MS } from '../../protocol/pod-lock/release-rules.ts';
@@ -61,7 +62,7 @@ export function blockedRetry(
 }
 
 /** A suspended Job deletes its Pods, and creates no others. */
-function suspension(holder: JobHold['job'], waiters: readonly LockingPod[]): RemedyStep[] {
+function suspension(holder: JobName, waiters: readonly LockingPod[]): RemedyStep[] {
   const jobs = new Set(waiters.flatMap(({ ownerJob }) => ownerJob?.name ?? []));
   if (jobs.size === 0) return [];
   const names = [...jobs].slice(-MAX_SUSPENDED_JOBS);

@@ -1,8 +1,8 @@
 import type { Entry } from '../../protocol/entry.ts';
 import { mayHoldBeside } from '../../protocol/mode.ts';
-import { isLockPaused } from '../../protocol/permits.ts';
 import type { ContainerHealth } from '../../protocol/pod-lock/pod-health.ts';
 import { LOCK_LABEL, UNTIL_ANNOTATION } from '../../protocol/pod-lock/request.ts';
+import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { spanText } from '../../util/duration.ts';
 import { holdsText, isAwaited, type Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem, type PodLockProblemKind } from './kinds.ts';
@@ -14,6 +14,7 @@ import {
   replacePod,
   showEvents,
 } from './remedies.ts';
+import { orphanedPod } from './unlocked.ts';
 
 /** A holder normally starts and becomes ready within this time, including the image pull. */
 const STARTUP_MS = 300_000;
@@ -56,8 +57,10 @@ function waitsForItself(holder: Holder): PodLockProblem | undefined {
 
 function stillGated(holder: Holder): PodLockProblem | undefined {
   const { lock, pod } = holder;
-  // The pause is reported as a problem of its own.
-  if (isLockPaused(lock.record?.resized)) return undefined;
+  const reason = waitReason(pod, lock.record);
+  if (reason === 'orphaned') return orphanedPod(pod, `${holdsText(holder)}, but`);
+  // A pause and a terminating Lease are reported as problems of their own.
+  if (reason !== 'ungating') return undefined;
   const skip = {
     text: `if the operator keeps failing to ungate this Pod, but not others, delete the ${holdingJob(holder.options, pod) ? 'Job' : 'Pod'} to free the lock`,
     command: holderDeletion(holder.options, pod),

@@ -1,10 +1,11 @@
 import type { Entry } from '../../protocol/entry.ts';
-import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { jobHolds, mayJoin, type JobHold } from '../../protocol/pod-lock/job-hold.ts';
+import { isOfSameJob, podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { jobHolds, type JobHold } from '../../protocol/pod-lock/job-hold.ts';
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { jobText, podText } from '../../protocol/pod-lock/pod-text.ts';
 import { MAX_JOB_IDLE_MS, unconfirmedHoldMs } from '../../protocol/pod-lock/release-rules.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { spanText } from '../../util/duration.ts';
 import type { Remedy } from '../problem.ts';
 import { endedHolder, missingHolder } from './holder-end.ts';
@@ -91,7 +92,9 @@ export function idleJob(
 }
 
 function gatedRetry({ record, waiting }: PodLockState, hold: JobHold): LockingPod | undefined {
-  return waiting.find((pod) => record && mayJoin(record, hold, pod));
+  return waiting.find(
+    (pod) => isOfSameJob(hold.entries[0], pod) && waitReason(pod, record) === 'joining',
+  );
 }
 
 /** What to do about a wait behind this entry, if its Job is between two Pods. A deletion would abort a normal retry. */

@@ -16,6 +16,7 @@ interface KindTraits {
 
 const KINDS = {
   'invalid-request': { severity: 'bad', reason: 'InvalidLockRequest', label: 'invalid' },
+  orphaned: { severity: 'bad', reason: 'PodWithoutJob', label: 'orphaned' },
   'not-gated': { severity: 'bad', reason: 'RunningWithoutLock', label: 'not gated' },
   'lock-lost': {
     severity: 'bad',

@@ -63,9 +63,9 @@ export function diagnosePodLocks(facts: PodLockFacts, now: number): PodLockDiagn
   for (const pod of facts.pods.all()) {
     const problem = requestProblem(pod);
     if (!problem) continue;
-    // A Pod keeps its entry, even if an edit has made its request invalid.
+    // A Pod keeps its entry, even if an edit has made its request invalid. An orphaned Pod leaves the queue.
     const key = `${pod.lockNamespace}/${pod.uid}`;
-    if (!holding.has(key) && !(pod.isGated && queued.has(key)))
+    if (!holding.has(key) && !(pod.isGated && problem.kind !== 'orphaned' && queued.has(key)))
       problems.push({ lock: undefined, problem });
   }
   return { locks, problems };

@@ -1,5 +1,5 @@
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
-import type { JobHold } from '../../protocol/pod-lock/job-hold.ts';
+import type { JobName } from '../../protocol/pod-lock/job.ts';
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import type { Command, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
@@ -15,7 +15,7 @@ export function deletion({ namespace, name }: ProblemPod): Command {
  * If a finalizer keeps the Job, a default deletion hangs and leaves the Pods. A foreground deletion removes the Pods
  * first, even those of a Job that is already terminating.
  */
-export function jobDeletion({ namespace, name }: JobHold['job']): Command {
+export function jobDeletion({ namespace, name }: JobName): Command {
   return [
     'kubectl',
     'delete',
@@ -29,10 +29,7 @@ export function jobDeletion({ namespace, name }: JobHold['job']): Command {
 }
 
 /** The Job that would keep the lock if only this Pod were deleted. A Pod that was orphaned has none. */
-export function holdingJob(
-  { job, namespace }: EntryPod,
-  pod?: LockingPod,
-): JobHold['job'] | undefined {
+export function holdingJob({ job, namespace }: EntryPod, pod?: LockingPod): JobName | undefined {
   const isOrphaned = pod !== undefined && pod.ownerJob === undefined && pod.end === undefined;
   return job && !isOrphaned ? { ...job, namespace } : undefined;
 }
@@ -50,7 +47,7 @@ export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
   };
 }
 
-export function showJobEvents({ namespace, name }: JobHold['job']): RemedyStep {
+export function showJobEvents({ namespace, name }: JobName): RemedyStep {
   return {
     text: "to see the Job's Events",
     command: ['kubectl', 'describe', 'job', name, '-n', namespace],

@@ -1,14 +1,16 @@
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import { LOCK_GATE, LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
+import { LOCK_GATE, LOCK_LABEL, MAX_WAIT_ANNOTATION } from '../../protocol/pod-lock/request.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
 import { deletion, replacePod } from './remedies.ts';
 
 /** Returns a problem if the Pod's lock request is invalid, or if no operator has removed its missing gate. */
 export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   if (pod.end !== undefined || (pod.request ?? pod.invalid) === undefined) return undefined;
+  if (pod.isGated && waitReason(pod, undefined) === 'orphaned') return orphanedPod(pod);
   if (pod.invalid !== undefined && (pod.isGated || pod.fence !== undefined)) {
     return podProblem('invalid-request', pod, {
       cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'might be running without its lock. Also,'} ${pod.invalid}`,
@@ -20,6 +22,15 @@ export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   return podProblem('not-gated', pod, {
     cause: `Pod ${pod.name} has the label ${LOCK_LABEL} but no scheduling gate, so it runs without the lock`,
     remedy: [{ text }, replacePod(pod)],
+  });
+}
+
+/** @param subject - the start of the cause */
+export function orphanedPod(pod: LockingPod, subject = `Pod ${pod.name}`): PodLockProblem {
+  const text = `delete the Pod. If its Job was deleted with --cascade=orphan, create the Job again to run the work. If it never had a Job, remove ${MAX_WAIT_ANNOTATION} from its template`;
+  return podProblem('orphaned', pod, {
+    cause: `${subject} will never start, because it has ${MAX_WAIT_ANNOTATION} and no Job`,
+    remedy: [{ text }, { text: 'to delete the Pod', command: deletion(pod) }],
   });
 }
 

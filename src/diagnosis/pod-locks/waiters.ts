@@ -1,11 +1,12 @@
 import type { Entry } from '../../protocol/entry.ts';
-import { contradicts, limitOf, mayHoldBeside, weightOf } from '../../protocol/mode.ts';
+import { contradicts, limitOf, weightOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
-import { freePlaces, mayEnqueue } from '../../protocol/pod-lock/enqueue.ts';
+import { freePlaces } from '../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import type { WaitingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { lockingPod, type WaitingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
 import { notProcessed, replacePod, showEvents } from './remedies.ts';
 
@@ -27,11 +28,14 @@ function entriesOf({ record }: PodLockState): Entry[] {
 }
 
 function paused(lock: PodLockState): PodLockProblem | undefined {
-  const { namespace, name, lease } = lock;
+  const { namespace, name, lease, record, waiting } = lock;
   const inRecord = entriesOf(lock).flatMap(
     (entry) => lock.findPod(podOfEntry(entry)?.uid ?? '') ?? [],
   );
-  const pod = inRecord.find(({ isGated }) => isGated) ?? lock.waiting[0];
+  // The pause also stops a Pod that is about to queue.
+  const pod = [...inRecord, ...waiting].find(
+    (one) => one.isGated && ['paused', 'queueing'].includes(waitReason(one, record)),
+  );
   if (!pod) return undefined;
   return podProblem('paused', pod, {
     cause: `lock ${name} is paused, so ${podText(pod, namespace)} waits until somebody resumes it`,
@@ -43,11 +47,15 @@ function paused(lock: PodLockState): PodLockProblem | undefined {
 }
 
 function otherGate(
-  { namespace, name, waiting }: PodLockState,
+  { namespace, name, record, waiting }: PodLockState,
   now: number,
 ): PodLockProblem | undefined {
+  // The cheap conditions come first, because thousands of Pods may wait.
   const pod = waiting.find(
-    (one) => one.otherGates.length > 0 && now - one.createdAt >= OTHER_GATE_MS,
+    (one) =>
+      one.otherGates.length > 0 &&
+      now - one.createdAt >= OTHER_GATE_MS &&
+      waitReason(one, record) === 'other-gate',
   );
   if (!pod) return undefined;
   const text =
@@ -90,15 +98,15 @@ function canAlignPermits(lock: PodLockState): boolean {
 
 /** The first in the queue is a Pod, and no holder excludes it. */
 function notGranted(
-  { namespace, name, record }: PodLockState,
+  { namespace, name, record, findPod }: PodLockState,
   now: number,
 ): PodLockProblem | undefined {
   const first = record?.queue[0];
-  const pod = first && podOfEntry(first);
-  if (!pod || now - (first.since ?? 0) < REACTION_MS || record.unreadableHolders.length > 0)
-    return undefined;
-  if (record.holders.length > 0 && !mayHoldBeside(record.holders, first, record.resized))
-    return undefined;
+  const owner = first && podOfEntry(first);
+  if (!owner || now - (first.since ?? 0) < REACTION_MS) return undefined;
+  // The user may be unable to list the Pod. The reason then follows from the record alone.
+  const pod = findPod(owner.uid) ?? lockingPod({ metadata: owner });
+  if (!pod || waitReason(pod, record) !== 'granting') return undefined;
   return notProcessed(
     pod,
     `lock ${name} is free for ${podText(pod, namespace)}, but the operator has not granted it`,
@@ -111,16 +119,15 @@ function notGranted(
  */
 function notQueued(lock: PodLockState, now: number): PodLockProblem | undefined {
   const { namespace, name, record, waiting } = lock;
+  // This spares a scan of all Pods behind a full queue.
   if (freePlaces(record) === 0) return undefined;
-  const pod = waiting.find((one) => mayEnqueue(record, one));
+  const pod = waiting.find((one) => waitReason(one, record) === 'queueing');
   if (!pod || now - pod.createdAt < REACTION_MS) return undefined;
   const others = entriesOf(lock).flatMap((entry) => podOfEntry(entry) ?? []);
   const isOvertaken = others.some(({ uid }) => (lock.findPod(uid)?.createdAt ?? 0) > pod.createdAt);
   if (others.length > 0 && !isOvertaken && !couldShare(lock, pod)) return undefined;
-  return notProcessed(
-    pod,
-    `${podText(pod, namespace)} is gated, but is not in the queue of lock ${name}`,
-  );
+  const cause = `${podText(pod, namespace)} is gated, but is not in the queue of lock ${name}`;
+  return notProcessed(pod, cause);
 }
 
 function couldShare(lock: PodLockState, { request }: WaitingPod): boolean {

@@ -109,6 +109,7 @@ describe("Pod locks in the dashboard's problem list", () => {
   const paused = pausedLock('database');
   const cases = {
     'invalid-request': ['invalid', [], pod('a', {}, { 'leasehold.dev/permits': 'x' })],
+    orphaned: ['orphaned', [], pod('a', {}, { 'leasehold.dev/max-wait': '1m' })],
     'not-gated': ['not gated', [], pod('a', { isGated: false })],
     'rollout-deadlock': [
       'rollout stuck',

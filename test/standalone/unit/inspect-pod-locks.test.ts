@@ -209,6 +209,12 @@ describe('doctor', () => {
       snapshotOf(restored, [production, next]),
       'leasehold release db --force --attempt h-1 -n ns',
     ],
+    orphaned: [
+      snapshotOf(record(holder), [
+        gated('holder', { metadata: { annotations: { 'leasehold.dev/max-wait': '1m' } } }),
+      ]),
+      DELETE,
+    ],
     'job-idle': [
       snapshotOf(
         record(

@@ -163,3 +163,28 @@ test('a rejection is ignored if the Job has had a Pod since', async () => {
   await world.podsOfJobs('job-2');
   expect(rejected(QUOTA)).toBeUndefined();
 });
+
+test('an orphaned waiter is reported until its Pod is deleted', async () => {
+  await world.start('job-1');
+  world.job('hook', { 'max-wait': '1h' });
+  await world.podsOfJobs('hook-1');
+  await orphan('hook');
+  await world.carryOut(await world.expectProblem('orphaned'));
+  await world.expectSolved('job-1');
+});
+
+test('the deletion of an orphaned, gated holder frees the lock', async () => {
+  await world.remove('next');
+  world.job('hook', { scope: 'job', 'max-wait': '1h' });
+  await world.podsOfJobs('hook-1');
+  await world.gated('last');
+  operator.stop();
+  await world.runAndFail('job-1');
+  await world.releaseByForce('database');
+  await orphan('hook');
+  await world.operate();
+  const problem = await world.expectProblem('orphaned');
+  expect(problem.cause).toContain('Pod hook-1 holds lock database, but will never start');
+  await world.carryOut(problem);
+  await world.expectSolved('last');
+});

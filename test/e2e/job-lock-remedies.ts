@@ -1,0 +1,63 @@
+/** Carries out the remedies for Job locks that depend on the controllers of Kubernetes. */
+import { expect } from 'vitest';
+import type { World } from '../../harness/pods/world.ts';
+import { eventually } from '../../harness/process/program.ts';
+import type { Finding } from '../../src/admin/doctor/finding.ts';
+import { createJob, untilAttempt } from './locking-jobs.ts';
+import { fail, finish, untilTurn } from './locking-pods.ts';
+import { leasehold } from './node-failures/scenario.ts';
+import { runSuggested } from './pod-lock-mistakes.ts';
+
+function untilRemedy(world: World, kind: string): Promise<string> {
+  return eventually(`doctor to report ${kind}`, async () => {
+    const { findings } = JSON.parse(await leasehold(world, 'doctor', '-o', 'json')) as {
+      findings: Finding[];
+    };
+    return findings.find(({ data }) => data?.kind === kind)?.remedy;
+  });
+}
+
+export async function testQuotaDeadlock(world: World): Promise<void> {
+  await createJob(world, 'job');
+  const first = await untilAttempt(world, 1);
+  await createJob(world, 'waiter');
+  await untilTurn(world, 'work', { running: 1, gated: 1 });
+  await world.kubectl('create', 'quota', 'team', '--hard=pods=1');
+  await world.kubectl(
+    'wait',
+    'quota/team',
+    '--for=jsonpath={.status.used.pods}=2',
+    '--timeout=150s',
+  );
+  await fail(world, first);
+
+  const remedy = await untilRemedy(world, 'quota-deadlock');
+  expect(await leasehold(world, 'describe', 'work')).toContain('kubectl patch job waiter');
+  await runSuggested(world, remedy, 'patch');
+  const retry = await untilAttempt(world, 2);
+  expect(retry.metadata.name).toMatch(/^job-/);
+  await finish(world, retry);
+  await runSuggested(world, remedy.slice(remedy.indexOf('resume them')), 'patch');
+  await finish(world, await untilAttempt(world, 3));
+}
+
+export async function testHolderWithFinalizer(world: World): Promise<void> {
+  const setFinalizers = (finalizers: string[] | null): Promise<string> =>
+    world.kubectl('patch', 'job', 'hook', '-p', JSON.stringify({ metadata: { finalizers } }));
+  await createJob(world, 'hook');
+  const first = await untilAttempt(world, 1);
+  await createJob(world, 'waiter');
+  await setFinalizers(['example.com/hook']);
+  try {
+    await world.kubectl('delete', 'job', 'hook', '--wait=false');
+    const [command] = await eventually('the advice to delete the Job', async () =>
+      /kubectl delete job.*/.exec(await leasehold(world, 'describe', 'work')),
+    );
+    await runSuggested(world, command, 'delete');
+    await world.logs.untilLogged('terminating');
+    await fail(world, first);
+    await finish(world, await untilAttempt(world, 2));
+  } finally {
+    await setFinalizers(null);
+  }
+}
