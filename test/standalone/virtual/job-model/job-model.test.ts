@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+import type { Profile } from './history.ts';
+import { simulate } from './simulation.ts';
+
+const SEED_COUNTS: Record<Profile, number> = { ordinary: 20, obstacles: 50, faults: 50, burst: 2 };
+
+/** `JOB_MODEL=faults:7` replays one history, and `JOB_MODEL=faults:1-1000` runs a range. Commas separate several. */
+const selection =
+  process.env.JOB_MODEL?.split(',') ??
+  Object.entries(SEED_COUNTS).map(([profile, count]) => `${profile}:1-${String(count)}`);
+
+function historiesOf(range: string): [Profile, number][] {
+  const [, profile = '', first, last = first] = /^(\w+):(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+  if (!(profile in SEED_COUNTS))
+    throw new Error(`JOB_MODEL has "${range}": use a value such as faults:7 or faults:1-1000`);
+  const length = Number(last) - Number(first) + 1;
+  return Array.from({ length }, (_, index) => [profile as Profile, Number(first) + index]);
+}
+
+describe('Pod and Job locks in a model of Kubernetes', () => {
+  it.each(selection.flatMap(historiesOf))(
+    'keep their invariants with JOB_MODEL=%s:%i',
+    async (profile, seed) => {
+      const { violation, trace } = await simulate(profile, seed);
+      expect(violation, trace.join('\n')).toBeUndefined();
+    },
+  );
+
+  it('behave the same when a seed is replayed', async () => {
+    expect(await simulate('faults', 1)).toEqual(await simulate('faults', 1));
+  });
+});
