@@ -136,6 +136,27 @@ describe('a Job with max-wait', () => {
     expect(messageOf('job')).toMatch(/held by Pod holder: a holder is still terminating$/);
   });
 
+  test('times out on time behind a holder whose ungating is rejected', async () => {
+    intercept(operator.requests, ({ method, path, query }, send) =>
+      method === 'PATCH' && path.endsWith('/pods/holder') && !query?.dryRun
+        ? Promise.resolve(refused(400, 'BadRequest'))
+        : send(),
+    );
+    await world.gated('holder');
+    await submit({ 'max-wait': '10s' });
+    await world.time.advance(12_000);
+    expect(messageOf('job')).toMatch(/held by Pod holder$/);
+  });
+
+  test('times out on time behind an orphaned holder, which keeps running', async () => {
+    await submit(SCOPE, {}, 'old');
+    await world.start('old-1');
+    await world.editPod('old-1', { ownerReferences: null });
+    world.jobs.delete('old');
+    await submit(NO_WAIT);
+    expect(messageOf('job')).toMatch(/held by Job old$/);
+  });
+
   test('that is deleted under a finalizer gives way, and fails so that its Pod is deleted', async () => {
     await world.gated('holder');
     const job = await submit({ 'max-wait': '1h' });

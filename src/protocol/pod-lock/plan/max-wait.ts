@@ -3,7 +3,7 @@ import { podOfEntry } from '../entry.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import { isWaiting, type LockingPod, type WaitingPod } from '../locking-pod.ts';
 import { mayStart, timedJob, whyWaiting } from './admission.ts';
-import { JOB_RECHECK_MS, type Draft, type TimeoutCause } from './draft.ts';
+import { JOB_RECHECK_MS, type Draft, type Step, type TimeoutCause } from './draft.ts';
 import { jobKey, type Arrival, type Facts, type JobReading } from './facts.ts';
 import { holdEnd } from './hold-end.ts';
 
@@ -36,7 +36,7 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
 
 /** Must be the last rule: while the others have anything to do, the lock may be about to become free. */
 export function planTimeouts(draft: Draft): void {
-  const isSettled = draft.steps.length + draft.writes.length === 0;
+  const isSettled = draft.writes.length === 0 && draft.steps.every(keepsLockHeld);
   const planned = new Set<string>();
   for (const arrival of draft.facts.jobLocks ? draft.facts.waiting() : []) {
     const name = timedJob(draft.facts, arrival.pod);
@@ -44,6 +44,11 @@ export function planTimeouts(draft: Draft): void {
     planned.add(jobKey(name));
     planTimeout(draft, arrival, name, isSettled);
   }
+}
+
+/** Such a step frees nothing, and admission control may reject it for ever. So no timeout waits for it. */
+function keepsLockHeld({ type }: Step): boolean {
+  return type === 'ungate' || type === 'add-finalizer';
 }
 
 function planTimeout(
@@ -101,7 +106,8 @@ function isEnding(draft: Draft, entry: Entry): boolean | undefined {
   const owner = podOfEntry(entry);
   if (!owner) return false;
   const pod = draft.facts.pods.get(owner.uid);
-  const job = owner.job ?? pod?.ownerJob;
+  // An orphaned Pod keeps running, although the Job in its entry is gone.
+  const job = pod ? pod.ownerJob : owner.job;
   const state = job ? draft.read({ ...job, namespace: owner.namespace })?.state : 'active';
   if (!state) return undefined;
   if (holdEnd(draft.facts, entry)) return false;

@@ -99,7 +99,7 @@ export const jobLocks: Rules = {
     rule: 'only if a fresh record allows no progress',
     without: 'A Job that must not wait fails although a permit is free.',
     file: `${PROTOCOL}/plan/max-wait.ts`,
-    find: 'draft.steps.length + draft.writes.length === 0',
+    find: 'draft.writes.length === 0 && draft.steps.every(keepsLockHeld)',
     replace: 'true',
     shownBy: TIMEOUT_TESTS,
   },
