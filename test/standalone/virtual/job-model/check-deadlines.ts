@@ -1,3 +1,4 @@
+import { ACQUIRED_CONDITION } from '../../../../src/protocol/pod-lock/job.ts';
 import { must } from '../world/helpers.ts';
 import { isWaiting, type ModelCluster, type ModelPod } from './cluster.ts';
 import type { Workload } from './history.ts';
@@ -11,7 +12,7 @@ const BLAMES_OPERATOR = 'the operator was absent';
 /** Checks that no Job starts late, and that each timeout has a true reason. */
 export class DeadlineCheck {
   readonly #cluster: ModelCluster;
-  readonly #started = new Set<Workload>();
+  readonly #begun = new Set<Workload>();
   readonly #timedOut = new Set<Workload>();
   /** When a Pod of each workload last waited behind another holder, a gate or a rejection. */
   readonly #blockedAt = new Map<Workload, number>();
@@ -27,15 +28,24 @@ export class DeadlineCheck {
     }
   }
 
+  /** A Job begins with the condition `LockAcquired`. An outage after that write may delay the ungating without limit. */
   checkWrite({ request, sentAt }: Write): void {
-    const { resource, name } = targetOf(request);
+    const { name } = targetOf(request);
+    const job = this.#cluster.jobs.get(name);
+    if (job?.has(ACQUIRED_CONDITION) && !this.#begun.has(job.workload)) {
+      this.#begun.add(job.workload);
+      const granted = this.#cluster
+        .podsOf(job.workload)
+        .filter((pod) => pod.grantedAt !== undefined);
+      if (!granted.some((pod) => sentAt <= deadlineOf(pod) + MARGIN_MS))
+        throw new Violation(`Job ${name} began after its max-wait and the margin`);
+      if (this.#timedOut.has(job.workload))
+        throw new Violation(`Job ${name} began after it had timed out`);
+    }
     const pod = this.#cluster.pods.get(name);
-    if (resource !== 'pods' || !pod || pod.stored.isGated) return;
-    if (this.#timedOut.has(pod.workload))
-      throw new Violation(`Pod ${name} was ungated after its Job timed out`);
-    if (!this.#started.has(pod.workload) && sentAt > deadlineOf(pod) + MARGIN_MS)
-      throw new Violation(`Pod ${name} was ungated after its max-wait and the margin`);
-    this.#started.add(pod.workload);
+    if (pod?.workload.maxWaitSeconds === undefined || pod.stored.isGated) return;
+    if (!this.#begun.has(pod.workload))
+      throw new Violation(`Pod ${name} was ungated, but its Job has not begun`);
   }
 
   checkTimeout(name: string, message: string, healthySince: number): void {
@@ -44,7 +54,7 @@ export class DeadlineCheck {
       new Violation(`Job ${name} timed out ${text}: ${message}`);
     const deadline = Math.min(...this.#cluster.podsOf(workload).map(deadlineOf));
     this.#timedOut.add(workload);
-    if (this.#started.has(workload)) throw violation('after it had started');
+    if (this.#begun.has(workload)) throw violation('after it had begun');
     if (this.#cluster.now < deadline) throw violation('early');
 
     const hadFault = healthySince > 0;

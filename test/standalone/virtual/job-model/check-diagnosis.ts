@@ -1,3 +1,5 @@
+import { blockedRetry } from '../../../../src/diagnosis/pod-locks/blocked-retry.ts';
+import { idleHolds } from '../../../../src/diagnosis/pod-locks/jobs.ts';
 import type { PodLockProblem } from '../../../../src/diagnosis/pod-locks/kinds.ts';
 import { must } from '../world/helpers.ts';
 import { isActive, mayRun, type ModelCluster } from './cluster.ts';
@@ -25,7 +27,9 @@ export class DiagnosisCheck {
     const pod = must(this.#cluster.pods.get(problem.pod.name));
     const facts: Partial<Record<PodLockProblem['kind'], boolean>> = {
       'invalid-request': pod.orphanedAt !== undefined,
-      'not-processed': pod.rejectedAt !== undefined,
+      'not-processed':
+        pod.rejectedAt !== undefined ||
+        (pod.orphanedAt !== undefined && pod.grantedAt !== undefined),
       'holder-missing': pod.isGone,
       'holder-ending': !isActive(pod),
       'job-idle': !this.#cluster.podsOf(pod.workload).some((one) => isActive(one) && mayRun(one)),
@@ -40,6 +44,11 @@ function warningsOf(cluster: ModelCluster): PodLockProblem[] {
 
 /** Does what a user would do in a cluster that has stalled. */
 export function carryOutRemedies(cluster: ModelCluster): void {
+  if (isQuotaDiagnosed(cluster)) {
+    cluster.log('remedy: raise the quota');
+    cluster.podQuota = Infinity;
+    return;
+  }
   const warnings = warningsOf(cluster);
   if (warnings.length === 0) throw new Violation('a lasting state has no diagnosis');
   for (const { reason, cause, remedy, pod } of warnings) {
@@ -51,6 +60,18 @@ export function carryOutRemedies(cluster: ModelCluster): void {
     if (commands.length === 0 && remedy[0]?.text.includes('LockFailed'))
       must(cluster.pods.get(pod.name)).exemptedAt = cluster.now;
   }
+}
+
+/** `describe` and `doctor` read the Events of a Job that holds its lock without a Pod. */
+function isQuotaDiagnosed(cluster: ModelCluster): boolean {
+  return cluster.snapshot().podLocks.locks.some((lock) =>
+    idleHolds(lock).some((hold) => {
+      const at = cluster.jobs.get(hold.job.name)?.failedCreateAt ?? 0;
+      return (
+        blockedRetry(lock, hold, { at, message: 'exceeded quota: pods' }, cluster.now) !== undefined
+      );
+    }),
+  );
 }
 
 function run(cluster: ModelCluster, command: readonly string[]): void {

@@ -82,7 +82,11 @@ export class ProgressCheck {
     // A Job gets the margin if its obstacle may end soon.
     const isHeldFirmly =
       this.#canStart(waiter) &&
-      holders.every((pod) => isActive(pod) && jobs.get(pod.workload.name)?.isActive !== false);
+      holders.every(
+        (pod) =>
+          isActive(pod) &&
+          (pod.orphanedAt !== undefined || jobs.get(pod.workload.name)?.isActive !== false),
+      );
     const isLate = now > deadlineOf(waiter) + (isHeldFirmly ? 0 : MARGIN_MS);
     const wasGranted = this.#cluster.podsOf(workload).some((pod) => pod.grantedAt !== undefined);
     return isLate && !wasGranted && jobs.get(workload.name)?.isActive === true;

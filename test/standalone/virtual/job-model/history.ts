@@ -107,7 +107,7 @@ function randomWorkload(name: string, permits: number | undefined, random: Seede
 
 function burst(random: SeededRandom): History {
   const [length, writeMs] = random.pick([
-    [40, 1_000],
+    [100, 1_000],
     [8, 4_000],
   ] as const);
   const workloads = Array.from({ length }, (_, index): Workload => ({

@@ -66,6 +66,7 @@ export class JobController {
     const wanted = Math.min(workload.parallelism, workload.completions - status.succeeded);
     for (let count = status.active; count < wanted; count += 1) {
       if (!this.#cluster.createPod(workload)) {
+        this.#job.failedCreateAt = this.#cluster.now;
         this.#backOff(API_BACKOFF, this.#rejectedCreations);
         this.#rejectedCreations += 1;
         return;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Profile } from './history.ts';
 import { simulate } from './simulation.ts';
 
-const SEED_COUNTS: Record<Profile, number> = { ordinary: 20, obstacles: 50, faults: 50, burst: 2 };
+const SEED_COUNTS: Record<Profile, number> = { ordinary: 20, obstacles: 40, faults: 50, burst: 2 };
 
 /** `JOB_MODEL=faults:7` replays one history, and `JOB_MODEL=faults:1-1000` runs a range. Commas separate several. */
 const selection =

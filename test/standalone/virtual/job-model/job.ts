@@ -29,6 +29,8 @@ export class ModelJob {
   deletedAt: number | undefined;
   /** The garbage collector's finalizer. */
   pendingPropagation: Exclude<Propagation, 'Background'> | undefined;
+  /** When the quota last rejected a Pod, as the Event `FailedCreate` shows. */
+  failedCreateAt: number | undefined;
   #version = { number: 0, content: '' };
 
   constructor(workload: Workload) {
