@@ -68,7 +68,10 @@ function planTimeout(
   const deadline = deadlineOf(facts, pod, known);
   // The second bound depends on no wall clock.
   const dueAt = Math.min(deadline, seenAt + maxWaitMs(pod));
-  if (dueAt > facts.startedAt) return draft.requeueBy(dueAt);
+  if (dueAt > facts.startedAt) {
+    draft.requeueBy(dueAt);
+    return;
+  }
   // The Pod is about to be deleted, unless a suspended Job is resumed first.
   if (known?.state === 'suspended' && draft.poll(name, JOB_RECHECK_MS)) return;
   const isOverdue = facts.now >= deadline + MARGIN_MS;

@@ -57,7 +57,7 @@ export function carryOutRemedies(cluster: ModelCluster): void {
       .flatMap(({ command }) => (command ? [command] : []))
       .filter(([, verb]) => verb !== 'describe' && verb !== 'get');
     for (const command of commands) run(cluster, command);
-    if (commands.length === 0 && remedy[0]?.text.includes('LockFailed'))
+    if (commands.length === 0 && remedy[0].text.includes('LockFailed'))
       must(cluster.pods.get(pod.name)).exemptedAt = cluster.now;
   }
 }

@@ -6,7 +6,8 @@ import type { SeededRandom } from '../../../../harness/util/seeded-random.ts';
  * - `faults`: also crashes, a second leader, stale caches, and slow, rejected or unanswered requests.
  * - `burst`: many Jobs with `max-wait: 0s` start at once on free locks, while writes are slow.
  */
-export type Profile = 'ordinary' | 'obstacles' | 'faults' | 'burst';
+export const PROFILES = ['ordinary', 'obstacles', 'faults', 'burst'] as const;
+export type Profile = (typeof PROFILES)[number];
 
 /** Jobs are created, and actions and faults begin, within this time. */
 export const HISTORY_MS = 120_000;

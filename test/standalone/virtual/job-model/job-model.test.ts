@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import type { Profile } from './history.ts';
+import { PROFILES, type Profile } from './history.ts';
 import { simulate } from './simulation.ts';
 
-const SEED_COUNTS: Record<Profile, number> = { ordinary: 20, obstacles: 40, faults: 50, burst: 2 };
+/** The two bursts are one of each size. */
+const DEFAULT_SELECTION = 'ordinary:1-20,obstacles:1-40,faults:1-50,burst:3-4';
 
 /** `JOB_MODEL=faults:7` replays one history, and `JOB_MODEL=faults:1-1000` runs a range. Commas separate several. */
-const selection =
-  process.env.JOB_MODEL?.split(',') ??
-  Object.entries(SEED_COUNTS).map(([profile, count]) => `${profile}:1-${String(count)}`);
+const selection = (process.env.JOB_MODEL ?? DEFAULT_SELECTION).split(',');
 
 function historiesOf(range: string): [Profile, number][] {
-  const [, profile = '', first, last = first] = /^(\w+):(\d+)(?:-(\d+))?$/.exec(range) ?? [];
-  if (!(profile in SEED_COUNTS))
+  const [, name, first, last = first] = /^(\w+):(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+  const profile = PROFILES.find((one) => one === name);
+  if (!profile)
     throw new Error(`JOB_MODEL has "${range}": use a value such as faults:7 or faults:1-1000`);
   const length = Number(last) - Number(first) + 1;
-  return Array.from({ length }, (_, index) => [profile as Profile, Number(first) + index]);
+  return Array.from({ length }, (_, index) => [profile, Number(first) + index]);
 }
 
 describe('Pod and Job locks in a model of Kubernetes', () => {
