@@ -116,6 +116,20 @@ describe('a Job with max-wait', () => {
     expect(messageOf('job')).toContain('the operator was absent');
   });
 
+  test('does not start late because a slow response shows an old time', async () => {
+    await world.gated('holder');
+    await submit({ 'max-wait': '10s' });
+    intercept(operator.requests, async ({ method, path }, send) => {
+      const response = await send();
+      if (method === 'GET' && path.includes('/jobs/'))
+        await new Promise<void>((resolve) => world.time.schedule(45_000, resolve));
+      return response;
+    });
+    await world.remove('holder');
+    await world.time.advance(200_000);
+    expect(world.conditionsOf('job')).toEqual(['FailureTarget']);
+  });
+
   test('of 0s gets the lock of the run that it replaces', async () => {
     await submit(SCOPE, {}, 'old');
     await world.start('old-1');

@@ -23,7 +23,10 @@ export class KnownJobs {
   }
 
   async read(name: JobName): Promise<JobReading> {
-    return this.#store(name, await getJob(this.#context.requests, name));
+    const { requests, clock } = this.#context;
+    const sentAt = clock.now();
+    const outcome = await getJob(requests, name);
+    return this.#store(name, outcome, clock.now() - sentAt);
   }
 
   async begin(job: LockingJob, lock: string): Promise<void> {
@@ -59,7 +62,7 @@ export class KnownJobs {
     throw errorOf(written, `write Job ${job.name}`);
   }
 
-  #store(name: JobName, outcome: Outcome<unknown>): JobReading {
+  #store(name: JobName, outcome: Outcome<unknown>, latencyMs = 0): JobReading {
     const at = this.#context.clock.now();
     let reading: JobReading = { at, state: 'unreadable' };
     try {
@@ -68,7 +71,13 @@ export class KnownJobs {
       if (job?.uid === '') throw new TypeError(`the response for Job ${name.name} is not a Job`);
       reading =
         job?.uid === name.uid
-          ? { at, state: job.state, job: this.#withStart(job), serverTime: read?.serverTime }
+          ? {
+              at,
+              state: job.state,
+              job: this.#withStart(job),
+              serverTime: read?.serverTime,
+              latencyMs,
+            }
           : { at, state: 'gone' };
       return reading;
     } finally {

@@ -73,6 +73,8 @@ export interface JobReading {
   readonly job?: LockingJob;
   /** The API server's wall clock in the response. */
   readonly serverTime?: number | undefined;
+  /** How long the read took. `serverTime` may be this much older than `at`. */
+  readonly latencyMs?: number;
 }
 
 /** The key includes the name, so that an owner reference with a wrong name cannot make another Job seem gone. */

@@ -27,9 +27,9 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
     draft.requeueBy(facts.now + JOB_RECHECK_MS);
     return false;
   }
-  const { job } = reading;
+  const { job, latencyMs = 0 } = reading;
   if (!canTimeOut(job)) return true;
-  if (facts.now < deadlineOf(facts, pod, reading) + MARGIN_MS)
+  if (facts.now + latencyMs < deadlineOf(facts, pod, reading) + MARGIN_MS)
     draft.steps.push({ type: 'begin-job', pod, job });
   return false;
 }
