@@ -9,8 +9,15 @@ import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { spanText } from '../../util/duration.ts';
 import type { Remedy } from '../problem.ts';
 import { endedHolder, missingHolder } from './holder-end.ts';
+import type { Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
-import { CHECK_OPERATOR, holderDeletion, notProcessed, showJobEvents } from './remedies.ts';
+import {
+  CHECK_OPERATOR,
+  holderDeletion,
+  notProcessed,
+  showEvents,
+  showJobEvents,
+} from './remedies.ts';
 
 /**
  * The Job controller's longest backoff. The current one cannot be derived from Pods, because the controller also counts
@@ -53,7 +60,7 @@ export function idleJob(
   const { pod, options } = holder;
   const retry = gatedRetry(lock, hold);
   const isRetryLate = retry !== undefined && now - retry.createdAt >= REACTION_MS;
-  if (!pod) return isRetryLate ? missingHolder(holder, now) : undefined;
+  if (!pod) return isRetryLate ? retryBehindMissingPod(holder, retry, now) : undefined;
 
   const since = idleSince(lock, hold);
   const idleMs = now - (since ?? now);
@@ -89,6 +96,19 @@ export function idleJob(
     ],
     since,
   });
+}
+
+/** Pods do not show whether the missing Pod delays the retry, or whether the retry's ungating is rejected. */
+function retryBehindMissingPod(
+  holder: Omit<Holder, 'pod'>,
+  retry: LockingPod,
+  now: number,
+): PodLockProblem | undefined {
+  const problem = missingHolder(holder, now);
+  if (!problem) return undefined;
+  const [summary, ...commands] = problem.remedy;
+  const text = `if the Job's next Pod ${retry.name} has the Event LockFailed, fix that error. Otherwise ${summary.text}`;
+  return { ...problem, remedy: [{ text }, showEvents(retry), ...commands] };
 }
 
 function gatedRetry({ record, waiting }: PodLockState, hold: JobHold): LockingPod | undefined {

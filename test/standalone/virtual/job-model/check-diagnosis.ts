@@ -51,14 +51,16 @@ export function carryOutRemedies(cluster: ModelCluster): void {
   }
   const warnings = warningsOf(cluster);
   if (warnings.length === 0) throw new Violation('a lasting state has no diagnosis');
-  for (const { reason, cause, remedy, pod } of warnings) {
+  for (const { reason, cause, remedy } of warnings) {
     cluster.log(`remedy of ${reason}: ${cause}`);
     const commands = remedy
       .flatMap(({ command }) => (command ? [command] : []))
       .filter(([, verb]) => verb !== 'describe' && verb !== 'get');
     for (const command of commands) run(cluster, command);
-    if (commands.length === 0 && remedy[0].text.includes('LockFailed'))
-      must(cluster.pods.get(pod.name)).exemptedAt = cluster.now;
+    if (commands.length === 0 && remedy[0].text.includes('LockFailed')) {
+      const described = remedy.find(({ command }) => command?.[1] === 'describe')?.command?.[3];
+      must(cluster.pods.get(must(described))).exemptedAt = cluster.now;
+    }
   }
 }
 
