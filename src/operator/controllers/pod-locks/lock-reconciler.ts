@@ -60,6 +60,7 @@ export async function reconcileLock(
     await attempt('observe', () => holds.observe(known.record));
     if (signal.aborted) break;
     const next = replan();
+    for (const uid of next.delayed) state.delayed.add(uid);
     const requests = next.steps.flatMap(sendStep);
     const write = next.writes.find((one) => !failed.has(writeKey(one)));
     if (write) requests.push(sendWrite(write));

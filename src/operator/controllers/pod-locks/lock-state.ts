@@ -28,6 +28,7 @@ export class LockState {
   readonly processes: ProcessObserver;
   readonly admissions = new Map<string, Admission>();
   readonly queuedAt = new Map<string, number>();
+  readonly delayed = new Set<string>();
 
   /** @param requeue - called when a process in the lock has died */
   constructor(deps: ReconcilerDeps, lock: NamespacedName, requeue: () => void) {
@@ -71,6 +72,7 @@ export class LockState {
       holds: this.holds.observations,
       admissions: this.admissions,
       queuedAt: this.queuedAt,
+      delayed: this.delayed,
       jobs: this.jobs.readings,
       sessionOf: (pod) => sessions.unusedOf(pod),
       isInOtherLock: ({ uid }) =>
@@ -82,7 +84,7 @@ export class LockState {
   /** Forgets the Pods and Jobs that no longer use the lock. */
   prune(): void {
     const { lockingPods, waiting } = this.deps;
-    for (const byUid of [this.admissions, this.queuedAt]) {
+    for (const byUid of [this.admissions, this.queuedAt, this.delayed]) {
       for (const uid of byUid.keys()) if (!lockingPods.get(uid)?.isGated) byUid.delete(uid);
     }
     const unused = new Set(this.jobs.readings.keys());

@@ -49,6 +49,8 @@ export function timeoutText({ pod, cause }: Timeout, record: LockRecord | undefi
     operator: `: the operator was absent, too slow or failing; check its log`,
     rejected: `: admission control rejects the ungating of Pod ${pod.name}; check that Pod's Events`,
     'other-gate': `: Pod ${pod.name} still has the scheduling gate ${pod.otherGates.join(', ')}`,
+    'unblocked-late':
+      ': another gate, an admission rule or a terminating holder delayed the Job beyond that time',
     'holder-ending': `${holders}: a holder is still terminating`,
   };
   return `timed out after ${spanText(maxWaitMs(pod))} (${MAX_WAIT_ANNOTATION}) waiting for ${lockText(pod)}${details[cause] ?? holders}`;

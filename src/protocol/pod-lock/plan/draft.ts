@@ -12,7 +12,8 @@ import { jobKey, type Facts, type JobReading } from './facts.ts';
 export type Obstacle = 'forbidden' | 'rejected' | 'orphaned' | 'job-inactive';
 
 /** What kept a Job from starting. `operator` means that the operator did not act in time. */
-export type TimeoutCause = WaitReason | Obstacle | 'holder-ending' | 'job-deleted' | 'operator';
+export type TimeoutCause =
+  WaitReason | Obstacle | 'holder-ending' | 'unblocked-late' | 'job-deleted' | 'operator';
 
 /** A request that does not change the record. The steps of one plan can be sent in any order. */
 export type Step =
@@ -53,6 +54,7 @@ export class Draft {
   readonly facts: Facts;
   readonly steps: Step[] = [];
   readonly writes: RecordWrite[] = [];
+  readonly delayed: string[] = [];
   requeueAt = Infinity;
 
   constructor(facts: Facts) {

@@ -29,6 +29,8 @@ export interface Facts {
   readonly admissions: ReadonlyMap<string, Admission>;
   /** When the operator last gave a Pod an entry, by Pod uid. */
   readonly queuedAt: ReadonlyMap<string, number>;
+  /** The uids of the Pods that an earlier plan has listed as `delayed`. */
+  readonly delayed: ReadonlySet<string>;
   /** By `jobKey`. */
   readonly jobs: ReadonlyMap<string, JobReading>;
   /** The session that was created for the Pod's next entry. */

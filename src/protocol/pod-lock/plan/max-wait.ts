@@ -13,6 +13,8 @@ const TRUNCATION_MS = 1_000;
 const MARGIN_MS = 30_000;
 /** With these causes, a Job times out at its deadline. All others may end soon, and so get the margin. */
 const BLOCKING: readonly TimeoutCause[] = ['held', 'paused', 'lease-terminating', 'forbidden'];
+/** If one of these causes has used up the margin, the operator is not to blame. */
+const DELAYING: readonly TimeoutCause[] = ['other-gate', 'rejected', 'holder-ending'];
 
 /**
  * Returns whether the Job of a gated holder lets it start now. A Job's start and its timeout are both a compare-and-swap
@@ -78,7 +80,9 @@ function planTimeout(
   if (!isOverdue) draft.requeueBy(deadline + MARGIN_MS);
   if (!isOverdue && !isSettled) return;
   const cause = causeOf(draft, pod, isOverdue);
-  if (!cause || !(isOverdue || BLOCKING.includes(cause))) return;
+  if (!cause) return;
+  if (DELAYING.includes(cause)) draft.delayed.push(pod.uid);
+  if (!isOverdue && !BLOCKING.includes(cause)) return;
   const job = draft.read(name)?.job;
   if (job?.state !== 'active') return;
   const isSkipped = job.onTimeout === 'skip' && job.cronJob !== undefined;
@@ -98,7 +102,8 @@ function causeOf(draft: Draft, pod: WaitingPod, isOverdue: boolean): TimeoutCaus
   }
   if (ending.includes(undefined)) return undefined;
   if (ending.includes(true)) return 'holder-ending';
-  return isOverdue ? 'operator' : reason;
+  if (!isOverdue) return reason;
+  return facts.delayed.has(pod.uid) ? 'unblocked-late' : 'operator';
 }
 
 /**

@@ -18,6 +18,8 @@ export interface Plan {
   /** Alternatives for the same version of the record, the most urgent first. Each is safe without the others. */
   readonly writes: readonly RecordWrite[];
   readonly steps: readonly Step[];
+  /** The uids of the Pods that are past their `max-wait` through no fault of the operator. */
+  readonly delayed: readonly string[];
   /** When to plan again, even if nothing changes; Infinity for never. */
   readonly requeueAt: number;
 }
@@ -38,8 +40,8 @@ export function plan(facts: Facts): Plan {
   }
   planEnqueue(draft);
   planTimeouts(draft);
-  const { writes, steps, requeueAt } = draft;
-  return { writes, steps, requeueAt };
+  const { writes, steps, delayed, requeueAt } = draft;
+  return { writes, steps, delayed, requeueAt };
 }
 
 /** Removes the entries that have ended and the waiters that cannot start, and grants the lock to the next waiters. */

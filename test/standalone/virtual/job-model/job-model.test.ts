@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { PROFILES, type Profile } from './history.ts';
 import { simulate } from './simulation.ts';
 
-/** The two bursts are one of each size. */
-const DEFAULT_SELECTION = 'ordinary:1-20,obstacles:1-40,faults:1-50,faults:652,burst:3-4';
+/** The two bursts are one of each size. The single seeds reach rare races. */
+const DEFAULT_SELECTION =
+  'ordinary:1-20,obstacles:1-40,obstacles:583,faults:1-50,faults:652,burst:3-4';
 
 /** `JOB_MODEL=faults:7` replays one history, and `JOB_MODEL=faults:1-1000` runs a range. Commas separate several. */
 const selection = (process.env.JOB_MODEL ?? DEFAULT_SELECTION).split(',');
