@@ -1,9 +1,8 @@
+import { MAX_WAIT_MARGIN_MS } from '../../protocol/pod-lock/plan/max-wait.ts';
 import { MAX_WAIT_ANNOTATION, type PodLockRequest } from '../../protocol/pod-lock/request.ts';
 import { objectAt } from '../../util/lenient-json.ts';
 import { setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
-/** How long a Job waits beyond its `max-wait` behind a holder that is terminating. */
-const MARGIN_SECONDS = 30;
 /** The time for the kubelet to kill a Pod after its grace period and report that, and for the operator to grant the lock. */
 const HANDOVER_SECONDS = 10;
 
@@ -15,7 +14,7 @@ export function* replacementProblems(
   if (objectAt(object, 'spec').concurrencyPolicy !== 'Replace') return;
   const canRunTogether = mode === 'shared' || of > 1 || untilReady;
   const neededSeconds = Number(spec.terminationGracePeriodSeconds) + HANDOVER_SECONDS;
-  if (canRunTogether || maxWaitSeconds + MARGIN_SECONDS >= neededSeconds) return;
+  if (canRunTogether || maxWaitSeconds + MAX_WAIT_MARGIN_MS / 1_000 >= neededSeconds) return;
   const line = `${MAX_WAIT_ANNOTATION}: ${String(neededSeconds)}s`;
   yield {
     kind: 'replace-timeout',

@@ -10,7 +10,7 @@ import { holdEnd } from './hold-end.ts';
 /** The API server truncates `creationTimestamp` to seconds. */
 const TRUNCATION_MS = 1_000;
 /** This long after its deadline, a Job times out even if its lock is free. */
-const MARGIN_MS = 30_000;
+export const MAX_WAIT_MARGIN_MS = 30_000;
 /** With these causes, a Job times out at its deadline. All others may end soon, and so get the margin. */
 const BLOCKING: readonly TimeoutCause[] = ['held', 'paused', 'lease-terminating', 'forbidden'];
 /** If one of these causes has used up the margin, the operator is not to blame. */
@@ -31,7 +31,7 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
   }
   const { job, latencyMs = 0 } = reading;
   if (!canTimeOut(job)) return true;
-  if (facts.now + latencyMs < deadlineOf(facts, pod, reading) + MARGIN_MS)
+  if (facts.now + latencyMs < deadlineOf(facts, pod, reading) + MAX_WAIT_MARGIN_MS)
     draft.steps.push({ type: 'begin-job', pod, job });
   return false;
 }
@@ -76,8 +76,8 @@ function planTimeout(
   }
   // The Pod is about to be deleted, unless a suspended Job is resumed first.
   if (known?.state === 'suspended' && draft.poll(name, JOB_RECHECK_MS)) return;
-  const isOverdue = facts.now >= deadline + MARGIN_MS;
-  if (!isOverdue) draft.requeueBy(deadline + MARGIN_MS);
+  const isOverdue = facts.now >= deadline + MAX_WAIT_MARGIN_MS;
+  if (!isOverdue) draft.requeueBy(deadline + MAX_WAIT_MARGIN_MS);
   if (!isOverdue && !isSettled) return;
   const cause = causeOf(draft, pod, isOverdue);
   if (!cause) return;
