@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
 import type { Finding } from '../../src/admin/doctor/finding.ts';
-import { createJob, untilAttempt } from './locking-jobs.ts';
+import { createJob, untilAttempt, whileTerminating } from './locking-jobs.ts';
 import { fail, finish, untilTurn } from './locking-pods.ts';
 import { leasehold } from './node-failures/scenario.ts';
 import { runSuggested } from './pod-lock-mistakes.ts';
@@ -42,14 +42,10 @@ export async function testQuotaDeadlock(world: World): Promise<void> {
 }
 
 export async function testHolderWithFinalizer(world: World): Promise<void> {
-  const setFinalizers = (finalizers: string[] | null): Promise<string> =>
-    world.kubectl('patch', 'job', 'hook', '-p', JSON.stringify({ metadata: { finalizers } }));
   await createJob(world, 'hook');
   const first = await untilAttempt(world, 1);
   await createJob(world, 'waiter');
-  await setFinalizers(['example.com/hook']);
-  try {
-    await world.kubectl('delete', 'job', 'hook', '--wait=false');
+  await whileTerminating(world, 'hook', async () => {
     const [command] = await eventually('the advice to delete the Job', async () =>
       /kubectl delete job.*/.exec(await leasehold(world, 'describe', 'work')),
     );
@@ -57,7 +53,5 @@ export async function testHolderWithFinalizer(world: World): Promise<void> {
     await world.logs.untilLogged('terminating');
     await fail(world, first);
     await finish(world, await untilAttempt(world, 2));
-  } finally {
-    await setFinalizers(null);
-  }
+  });
 }

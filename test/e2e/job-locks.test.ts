@@ -18,6 +18,7 @@ import {
   SCOPE,
   untilAttempt,
   untilCondition,
+  whileTerminating,
   type Attempt,
 } from './locking-jobs.ts';
 import { fail, finish, installPodLocks, untilTurn } from './locking-pods.ts';
@@ -83,6 +84,25 @@ describe.concurrent('Job locks', () => {
   test(
     'a migration in a Helm hook excludes an application until its retry has ended',
     guarded(testMigrationHook),
+  );
+
+  test(
+    'a deleted waiter that a finalizer keeps loses its Pod, and the next Job starts',
+    guarded(async (world) => {
+      await createJob(world, 'job');
+      const first = await untilAttempt(world, 1);
+      await createJob(world, 'hook', { ...SCOPE, 'leasehold.dev/max-wait': '1h' });
+      await untilTurn(world, 'work', { running: 1, gated: 1 });
+      await createJob(world, 'next');
+      await whileTerminating(world, 'hook', async () => {
+        await finish(world, first);
+        const second = await untilAttempt(world, 2);
+        expect(second.metadata.name).toMatch(/^next-/);
+        await untilCondition(world, 'hook', 'Failed');
+        await untilTurn(world, 'work', { running: 1, gated: 0 });
+        await finish(world, second);
+      });
+    }),
   );
 
   test(

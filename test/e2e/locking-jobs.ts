@@ -45,6 +45,23 @@ export async function createJob(...args: Parameters<typeof jobManifest>): Promis
   await args[0].create('/apis/batch/v1', 'jobs', await jobManifest(...args));
 }
 
+/** Deletes a Job, which a finalizer keeps until `body` has ended. */
+export async function whileTerminating(
+  world: World,
+  job: string,
+  body: () => Promise<void>,
+): Promise<void> {
+  const setFinalizers = (finalizers: string[] | null): Promise<string> =>
+    world.kubectl('patch', 'job', job, '-p', JSON.stringify({ metadata: { finalizers } }));
+  await setFinalizers(['example.com/hook']);
+  try {
+    await world.kubectl('delete', 'job', job, '--wait=false');
+    await body();
+  } finally {
+    await setFinalizers(null);
+  }
+}
+
 /** Waits for the nth container of the namespace's Jobs, counted from 1. */
 export async function untilAttempt({ logs, namespace }: World, nth: number): Promise<Attempt> {
   const lines = await logs.untilLogged('started', nth);

@@ -447,7 +447,8 @@ describe('Pod locks', () => {
     const scene = await start();
     await longestBackoff(scene);
     const { scrapes } = scene.world;
-    expect(scrapes.map(({ text }) => text).join('')).toMatch(/problem="job-idle".*\} 1$/m);
+    const held = scrapes.filter(({ text }) => /^leasehold_pod_lock_holders\{.*\} 1$/m.test(text));
+    expect(held.length).toBeGreaterThan(20);
     expect(await allFirings(scrapes)).toEqual([]);
   });
 

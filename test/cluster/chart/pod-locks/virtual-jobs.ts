@@ -10,11 +10,13 @@ export function ownerReferences(kind: 'Job' | 'CronJob', name: string): object[]
 /** Serves Jobs in a simulated cluster. Until it is deleted, each name is an active run of the CronJob `backup`. */
 export class TestJobs {
   readonly #deleted = new Set<string>();
+  readonly #statuses = new Map<string, unknown>();
 
-  serve({ method, path }: KubeRequest, serverTime: number): Outcome<never> {
+  serve({ method, path, body }: KubeRequest, serverTime: number): Outcome<never> {
     const [, namespace, name = ''] = /([^/]+)\/jobs\/([^/]+)/.exec(path) ?? [];
     if (this.#deleted.has(name)) return refused(404, 'NotFound');
     if (method === 'DELETE') this.#deleted.add(name);
+    if (method === 'PATCH') this.#statuses.set(name, (body as { status: unknown }).status);
     const metadata = {
       namespace,
       name,
@@ -23,6 +25,7 @@ export class TestJobs {
       ownerReferences: ownerReferences('CronJob', 'backup'),
     };
     const template = { metadata: templateMetadata({ 'max-wait': '0s', 'on-timeout': 'skip' }) };
-    return { kind: 'done', body: { metadata, spec: { template } } as never, serverTime };
+    const job = { metadata, spec: { template }, status: this.#statuses.get(name) };
+    return { kind: 'done', body: job as never, serverTime };
   }
 }
