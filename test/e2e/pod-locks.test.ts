@@ -195,8 +195,11 @@ test(
     );
     // The followed logs may miss a short Job, so take only the client's turns from them.
     const clientTurns = turnsIn(world, 'holds', 'held').filter(([fence]) => !jobFences.has(fence));
+    // The client also logs the tokens of other Leases, which may equal those of this lock.
     expect(
-      world.logs.lines.filter(({ pod, fence = '' }) => pod === 'client' && jobFences.has(fence)),
+      world.logs
+        .events('holds')
+        .filter(({ pod, fence = '' }) => pod === 'client' && jobFences.has(fence)),
     ).toEqual([]);
     const firstEnd = Math.min(...jobTurns.map(([, , until]) => until));
     expect(clientTurns.some(([, from]) => from > firstEnd && from < lastEnd)).toBe(true);

@@ -27,9 +27,8 @@ export class DiagnosisCheck {
     const pod = must(this.#cluster.pods.get(problem.pod.name));
     const facts: Partial<Record<PodLockProblem['kind'], boolean>> = {
       'invalid-request': pod.orphanedAt !== undefined,
-      'not-processed':
-        pod.rejectedAt !== undefined ||
-        (pod.orphanedAt !== undefined && pod.grantedAt !== undefined),
+      orphaned: pod.orphanedAt !== undefined,
+      'not-processed': pod.rejectedAt !== undefined,
       'holder-missing': pod.isGone,
       'holder-ending': !isActive(pod),
       'job-idle': !this.#cluster.podsOf(pod.workload).some((one) => isActive(one) && mayRun(one)),
