@@ -64,6 +64,7 @@ const FUNCTIONS = {
     connectTimeout: true,
     releaseOnSignals: true,
     releaseOnSigterm: true,
+    exitOnStuckWork: true,
     restAfter: true,
     labels: true,
     annotations: true,

@@ -73,3 +73,23 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
     if (signals.some(({ aborted }) => aborted)) onAbort();
   });
 }
+
+/**
+ * Resolves when `signal` aborts, or at once if it has already aborted. Never rejects. Use it to keep a term, lock or
+ * shard until the work has to stop. Unlike `events.once()`, it does not hang if the signal aborted while the work was
+ * starting.
+ *
+ * @example
+ * ```ts
+ * import { untilAborted } from 'leasehold';
+ *
+ * await leasehold.election('controller').run(async ({ signal }) => {
+ *   const timer = setInterval(() => console.log('leading'), 1_000);
+ *   await untilAborted(signal);
+ *   clearInterval(timer);
+ * });
+ * ```
+ */
+export function untilAborted(signal: AbortSignal): Promise<void> {
+  return firstAbort(signal);
+}
