@@ -2,10 +2,9 @@
  * One Pod of a ticket dispenser that gives each ticket a unique number. The counter is in the memory of the leader, and
  * a Service routes requests to the leader. No database is needed.
  */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect } from 'leasehold';
+import { connect, untilAborted } from 'leasehold';
 
 /** How long a terminating Pod keeps responding with 503, so that the Service has time to stop routing to it. */
 const DRAIN_MS = 20_000;
@@ -39,6 +38,6 @@ process.once('SIGTERM', () => setTimeout(() => process.exit(0), DRAIN_MS));
 await election.run(async ({ signal }) => {
   tickets = 0;
   console.log('leads');
-  if (!signal.aborted) await once(signal, 'abort');
+  await untilAborted(signal);
   console.log('leads no more');
 });

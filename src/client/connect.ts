@@ -13,6 +13,7 @@ import type { Network } from '../lock-server/server/network.ts';
 import { announcementOf } from './announcement.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import { connectRetryPolicy } from './connect-retry.ts';
+import { exitPolicyOf } from './exit-policy.ts';
 import { identityOf, podClaims, readMounts } from './identity.ts';
 import { ownContainer } from './own-container.ts';
 import { checkOptions } from './known-options.ts';
@@ -69,6 +70,7 @@ export async function connectTo(
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
   const restAfter = idleTimeoutOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
+  const exitPolicy = exitPolicyOf(options.exitOnStuckWork);
   if (options.identity === '') {
     throw invalid('identity is empty: give a name, or leave it out');
   }
@@ -109,13 +111,20 @@ export async function connectTo(
     let stopListening = (): void => undefined;
     const leasehold = new Leasehold(
       transport,
-      { clock, random: Math.random, observe, onRenewal: onRenewal ?? telemetry?.onRenewal },
+      {
+        clock,
+        random: Math.random,
+        observe,
+        onRenewal: onRenewal ?? telemetry?.onRenewal,
+        exitPolicy,
+      },
       {
         namespace,
         identity,
         ttl,
         restAfter,
         isPermitted,
+        isForOthers,
         untilAllClosed,
         principal: new Principal(claims?.uid),
         announcer: announcement,

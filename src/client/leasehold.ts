@@ -90,7 +90,7 @@ export class Leasehold implements AsyncDisposable {
   /** @internal */
   constructor(
     transport: Requests,
-    deps: Deps,
+    baseDeps: Deps,
     settings: {
       namespace: string;
       identity: Identity;
@@ -99,6 +99,8 @@ export class Leasehold implements AsyncDisposable {
       restAfter?: number | undefined;
       /** Whether the permissions for Leases are known to exist. */
       isPermitted?: boolean;
+      /** Whether the client holds locks and terms on behalf of other programs. */
+      isForOthers?: boolean;
       principal?: Principal;
       announcer?: Announcer | undefined;
       /** The transport to lock servers. The default is direct TLS. */
@@ -114,6 +116,11 @@ export class Leasehold implements AsyncDisposable {
     const { namespace, identity, ttl, restAfter, isPermitted, announcer } = settings;
     const { principal = new Principal(), untilAllClosed = (closing: Promise<void>) => closing } =
       settings;
+    const deps: Deps = {
+      ...baseDeps,
+      // `close()` reports all slow callbacks in one event. A sidecar delays its step-down on purpose, for its programs.
+      isStepDownWarningMuted: () => this.#ending.signal.aborted || settings.isForOthers === true,
+    };
     this.namespace = namespace;
     this.identity = identity.name;
     this.clock = deps.clock;

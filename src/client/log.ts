@@ -17,6 +17,27 @@ const WHY_MISSED = {
   running: 'the previous run had not ended',
 } as const;
 
+/** The consequence of work that does not stop: while it has its hold, and after the hold has ended. */
+const STUCK_EFFECTS = {
+  election: {
+    held: 'no other candidate can lead',
+    ended: 'this process does not campaign again, and may work beside the next leader',
+  },
+  lock: { held: 'the lock is not released', ended: 'it may overlap the next holder' },
+  job: { held: 'no other run can start', ended: 'it may overlap the next run' },
+  shard: {
+    held: 'no other member can take the shard',
+    ended: 'this process cannot take the shard again, and may work beside its next owner',
+  },
+} as const;
+
+const STUCK_REMEDY =
+  'make the callback return when its signal aborts, and wait for that with untilAborted(signal); see docs/guides/stopping-work.md';
+
+function stuckText(event: Extract<LeaseholdEvent, { type: 'work-stuck' | 'exiting' }>): string {
+  return `the work of ${event.kind} ${event.name} is still running ${seconds(event.waitedMs)} after its signal aborted`;
+}
+
 /** The log message of each event type, grouped by log level. */
 const LINES = {
   /** Frequent events that occur in normal operation. */
@@ -86,6 +107,8 @@ const LINES = {
       `waiting in election ${event.election} for up to ${seconds(event.freeInMs)}: its Lease was deleted, and its leader ${event.leader} may still be working`,
     'close-waits': (event) =>
       `close() has waited for ${seconds(event.waitedMs)} for work that ignores its AbortSignal: ${event.work.join(', ')}`,
+    'work-stuck': (event) =>
+      `${stuckText(event)}, so ${STUCK_EFFECTS[event.kind][event.isHeld ? 'held' : 'ended']}: ${STUCK_REMEDY}`,
     expired: (event) =>
       `released lock ${event.lock} after ${seconds(event.heldMs)}, because its maximum hold time (atMost) was reached; its work may still be running`,
     deadlock: (event) => `a deadlock: ${event.cycle}`,
@@ -110,6 +133,10 @@ const LINES = {
       `session ${event.session} was lost with all of its locks: ${event.detail}`,
     lost: (event) => `lost lock ${event.lock}: ${event.reason}`,
     'leadership-lost': (event) => `lost leadership of election ${event.election}: ${event.detail}`,
+    'teardown-failed': (event) =>
+      `the work of ${event.kind} ${event.name} failed after its signal aborted, so what it started may still be running: ${event.error}`,
+    exiting: (event) =>
+      `exiting because of exitOnStuckWork, as ${stuckText(event)}: ${STUCK_REMEDY}`,
     'run-failed': (event) =>
       `the run of job ${event.schedule} for ${event.tick} ended (${event.outcome}): ${event.error}`,
     'membership-lost': (event) => `lost the membership of group ${event.group}: ${event.reason}`,
@@ -144,6 +171,9 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'leader-silent',
   'election-deleted',
   'close-waits',
+  'work-stuck',
+  'teardown-failed',
+  'leadership-lost',
 ]);
 
 /** Emits a Node process warning for an important event. Used if the application has neither a logger nor `onEvent`. */

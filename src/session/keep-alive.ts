@@ -120,6 +120,11 @@ export class KeepAlive {
     return this.#validUntil;
   }
 
+  /** When the TTL ends unless the Lease is renewed, by the monotonic clock. */
+  get expiresAt(): number {
+    return this.#validUntil + this.#times.margin;
+  }
+
   /**
    * Whether the owner may still rely on the Lease. Checks the clock on each call, because the expiry timer does not
    * fire while the process is stalled.

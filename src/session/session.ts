@@ -201,6 +201,11 @@ export class Session {
     return this.#keepAlive.validUntil;
   }
 
+  /** The earliest time at which others may take the locks of this session, unless it is renewed. */
+  get takeoverAt(): number {
+    return this.isRevoked ? -Infinity : this.#keepAlive.expiresAt;
+  }
+
   /** How long the last successful renewal took, in milliseconds. */
   get latencyMs(): number {
     return this.#keepAlive.latencyMs;

@@ -1,6 +1,7 @@
 import { ttlSeconds, type Duration } from '../util/duration.ts';
 import { textOf } from '../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../util/events.ts';
+import { exitPolicyOf } from '../client/exit-policy.ts';
 import { Leasehold } from '../client/leasehold.ts';
 import { fanOut } from '../client/observers.ts';
 import type { ApiHandler } from './api-server/handler.ts';
@@ -16,6 +17,8 @@ export interface TestProcessOptions {
   readonly namespace?: string;
   /** Called with every event, see `connect`. */
   readonly onEvent?: Observer;
+  /** As in `connect`, but the exit is simulated by {@link TestProcess.crash}. */
+  readonly exitOnStuckWork?: boolean | Duration;
 }
 
 /**
@@ -51,9 +54,10 @@ export class TestProcess {
     this.#host = new VirtualHost(time);
     this.#network = network;
     this.#requests = new DirectRequests(handler, this.#host, handler.tokens.ofUser(name));
+    const exitPolicy = exitPolicyOf(options.exitOnStuckWork, () => this.crash());
     this.leasehold = new Leasehold(
       this.#requests,
-      { clock: this.#host, random: Math.random, observe },
+      { clock: this.#host, random: Math.random, observe, exitPolicy },
       {
         namespace,
         identity: { name, owner: undefined },

@@ -1,5 +1,5 @@
 import type { Clock, Random } from './clock.ts';
-import type { Observer, RenewalObserver } from './events.ts';
+import type { LeaseholdEvent, Observer, RenewalObserver } from './events.ts';
 
 /** The dependencies that all layers receive by injection, so that no layer uses globals. */
 export interface Deps {
@@ -8,4 +8,15 @@ export interface Deps {
   readonly observe: Observer;
   /** Receives the latency of each successful renewal. Renewals are too frequent to be events. */
   readonly onRenewal?: RenewalObserver | undefined;
+  /** Set if the process exits when work does not stop. */
+  readonly exitPolicy?: ExitPolicy | undefined;
+  /** Whether to omit the event `work-stuck` for work that still has its hold. */
+  readonly isStepDownWarningMuted?: () => boolean;
+}
+
+/** The parsed option `exitOnStuckWork`. */
+export interface ExitPolicy {
+  /** How long work may take to stop while its hold is still renewed. Undefined means no limit. */
+  readonly stepDownMs: number | undefined;
+  readonly exit: (event: Extract<LeaseholdEvent, { type: 'exiting' }>) => void;
 }

@@ -49,6 +49,33 @@ export type LeaseholdEvent =
    */
   | { type: 'close-waits'; work: readonly string[]; waitedMs: number }
   /**
+   * A `run()` callback is still running `waitedMs` after its signal aborted. If `isHeld`, other processes wait for the
+   * callback. Otherwise the callback may overlap their work. The `name` of a shard is that of its lock.
+   */
+  | {
+      type: 'work-stuck';
+      kind: 'election' | 'lock' | 'job' | 'shard';
+      name: string;
+      waitedMs: number;
+      isHeld: boolean;
+    }
+  /** The process exits now, because of `exitOnStuckWork`. The fields are those of `work-stuck`. */
+  | {
+      type: 'exiting';
+      kind: 'election' | 'lock' | 'job' | 'shard';
+      name: string;
+      waitedMs: number;
+      isHeld: boolean;
+    }
+  /** A `run()` callback has thrown after its signal aborted, and the error is not the abort itself. */
+  | {
+      type: 'teardown-failed';
+      kind: 'election' | 'lock' | 'job' | 'shard';
+      name: string;
+      error: string;
+      stack: string | undefined;
+    }
+  /**
    * This process has acquired a lock. `how` is one of:
    *
    * - `created`: the lock was free.

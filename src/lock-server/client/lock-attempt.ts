@@ -95,6 +95,11 @@ export class LockAttempt extends ProcessHold {
     return this.#partition.validUntil;
   }
 
+  get takeoverAt(): number {
+    // In any other state, the server has already taken the lock.
+    return this.state === 'stops' ? this.#partition.takeoverAt : -Infinity;
+  }
+
   get claim(): Claim {
     const { number, name, mode, of, caller, epoch, counter } = this;
     return [number, name, mode, caller.weight ?? 1, of, caller.data ?? null, epoch, counter];

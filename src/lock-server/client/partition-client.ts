@@ -105,6 +105,11 @@ export class PartitionClient {
     return Math.min(this.#validUntil, this.service.sessionValidUntil);
   }
 
+  /** The earliest time at which a server may grant the held locks to another client. */
+  get takeoverAt(): number {
+    return Math.min(this.#expiresAt, this.service.sessionTakeoverAt);
+  }
+
   /**
    * Whether the held locks are still valid. It reads the clock on each call, because the expiry timer does not fire
    * while the process is stalled.

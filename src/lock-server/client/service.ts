@@ -146,6 +146,11 @@ export class Service {
     return this.#session?.signal.aborted === false ? this.#session.validUntil : -Infinity;
   }
 
+  /** The earliest time at which a server may find the session dead. */
+  get sessionTakeoverAt(): number {
+    return this.#session?.takeoverAt ?? -Infinity;
+  }
+
   get suffix(): string {
     return this.#session?.suffix ?? '';
   }

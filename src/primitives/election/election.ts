@@ -84,8 +84,9 @@ export class Election {
    * Runs `work` in each term that this process wins. If `work` returns or throws during a term, the call resolves or
    * rejects accordingly. If `signal` aborts or the client closes, the call resolves after `work` has ended.
    *
-   * `work` must stop when its `signal` aborts. The next campaign waits for `work`, and ignores any error from it. If a
-   * webhook, policy or quota rejects a write, the campaign reports that and retries.
+   * `work` must stop when its `signal` aborts. The next campaign waits for `work`. An error that `work` throws after
+   * its signal is reported as event `teardown-failed`. If a webhook, policy or quota rejects a write, the campaign
+   * reports that and retries.
    *
    * @example
    * ```ts
@@ -209,6 +210,7 @@ export class Election {
         if (term.isLeading()) return;
       } catch (error) {
         if (term.isLeading()) throw error;
+        term.onTeardownError(error);
       } finally {
         signal?.removeEventListener('abort', stop);
         await term.resign();

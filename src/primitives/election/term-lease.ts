@@ -130,6 +130,10 @@ export class TermLease {
     return this.#keepAlive.validUntil;
   }
 
+  get expiresAt(): number {
+    return this.#keepAlive.expiresAt;
+  }
+
   /** Resolves when the API server has stored this value or a later one. */
   async publish(value: string | undefined): Promise<void> {
     const stored: PromiseWithResolvers<void> = Promise.withResolvers();

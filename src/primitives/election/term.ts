@@ -4,6 +4,7 @@ import type { ResignRequest } from '../../protocol/election-lease.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
+import { StopMonitor } from '../../util/stop-monitor.ts';
 import { versionOf, type Lease } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -79,6 +80,7 @@ export class Term implements Leadership {
   readonly #onEnd: () => void;
   /** Resolves when the `work` callback that `Election.run()` started in this term has ended. Never rejects. */
   #work: Promise<void> | undefined;
+  #stopMonitor: StopMonitor | undefined;
   #workContext: AsyncResource | undefined;
   #request: ResignRequest | undefined;
   /** Whether this is the last term, because the process will not campaign again. */
@@ -104,6 +106,7 @@ export class Term implements Leadership {
       onLost: ({ reason, detail }) => {
         if (reason !== 'expired')
           this.#awaitedUntil = this.#clock.now() + candidate.settings.leaseDuration;
+        this.#stopMonitor?.onLost(reason === 'expired' ? this.lease.expiresAt : -Infinity);
         this.#emit({ type: 'leadership-lost', election: this.name, reason, detail });
         this.#end('LOST', `leadership of election ${this.name} was lost: ${detail}; stop the work`);
       },
@@ -158,10 +161,19 @@ export class Term implements Leadership {
   /** Registers the work that runs under this term. A graceful resignation waits for it. */
   attachWork(work: Promise<void>): void {
     this.#work = work;
+    const { deps } = this.#candidate.context;
+    const monitor = new StopMonitor(deps, { kind: 'election', name: this.name }, this);
+    this.#stopMonitor = monitor;
+    void work.then(() => monitor.onWorkEnded());
     // Capture the work's async context, and run abort listeners in that context. If a listener calls `resign()` or
     // `close()`, the call then counts as part of the work. Such a call does not wait for the work, which avoids a
     // deadlock.
     this.#workContext = new AsyncResource('leasehold');
+  }
+
+  /** Reports an error that the work has thrown after it was told to stop. */
+  onTeardownError(error: unknown): void {
+    this.#stopMonitor?.onError(error, this.signal);
   }
 
   /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
@@ -201,6 +213,7 @@ export class Term implements Leadership {
     this.#cancelGrace = this.#clock.schedule(renewDeadline, () => {
       if (!this.valid) return;
       void this.lease.end();
+      this.#stopMonitor?.onLost(this.lease.expiresAt);
       const detail = `the work was still running ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
       this.#emit({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
       this.#end('LOST', `leadership of election ${name} was lost: ${detail}`);
@@ -244,6 +257,7 @@ export class Term implements Leadership {
 
   #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
     if (this.signal.aborted) return;
+    if (code === 'ABORTED') this.#stopMonitor?.onStopRequested();
     this.#inWorkContext(() => this.#stop.abort(new LeaseholdError(code, message)));
   }
 

@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
+import { StopMonitor } from '../../util/stop-monitor.ts';
 import { registerHold } from '../../util/task-tracker.ts';
 import type { Attempt } from './context.ts';
 import type { ProcessHold } from './process-hold.ts';
@@ -75,6 +76,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
    * keep working until then, even if the lock is lost earlier. Measured on the clock of this process.
    */
   promisedUntil = -Infinity;
+  /** Created only when running work has to stop. A shard sets its own, so that reports name the shard. */
+  stopMonitor: StopMonitor | undefined;
   readonly #entry: S;
   readonly #owner: HoldOwner<S>;
   readonly #isExclusive: boolean;
@@ -217,9 +220,14 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   /** Registers the work that runs under this hold. `close()` does not release the lock before that work has ended. */
   attachWork(work: Promise<unknown>, leaveWork = registerHold()): void {
     if (work !== UNKNOWN_WORK) {
-      const over = (): void => void (this.#workState = 'over');
+      const over = (): void => {
+        this.#workState = 'over';
+        this.stopMonitor?.onWorkEnded();
+      };
       this.#workState = 'running';
       this.#work = work.then(over, over);
+      // The signal may have aborted before the work's first `await`.
+      if (this.#loss || this.#controller?.signal.aborted) this.#monitorStop();
     }
     // Capture the work's async context, and run abort listeners in that context. If a listener closes the client,
     // `close()` then counts as part of the work. Such a call does not wait for the work, which avoids a deadlock.
@@ -291,7 +299,16 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   #abort(reason: LeaseholdError): void {
+    this.#monitorStop();
     this.inWorkContext(() => this.#controller?.abort(reason));
+  }
+
+  #monitorStop(): void {
+    if (!this.isWorkRunning) return;
+    this.stopMonitor ??= new StopMonitor(this.#entry.deps, { kind: 'lock', name: this.name }, this);
+    if (!this.#loss) this.stopMonitor.onStopRequested();
+    else if (this.#loss.code === 'EXPIRED') this.stopMonitor.onLost(this.#expiresAt);
+    else this.stopMonitor.onLost(this.#entry.takeoverAt);
   }
 
   /** Rechecks the state, because reading `#entry.valid` may detect that the session is lost and end this hold. */

@@ -116,6 +116,11 @@ export class HolderEntry extends ProcessHold {
     return this.#grant.attempt.session.validUntil;
   }
 
+  get takeoverAt(): number {
+    const { state, session } = this.#grant.attempt;
+    return state === 'gone' ? -Infinity : session.takeoverAt;
+  }
+
   /**
    * Whether more callers may use this entry. False after the entry has ended, or after somebody has asked this process
    * to release the lock. Also false if the entry has no fencing tokens left, or if the Lease is being deleted.

@@ -25,6 +25,7 @@ export abstract class ProcessHold {
   readonly name: string;
   /** The lock server that manages the lock. Undefined if the lock is a Lease. */
   readonly server: string | undefined;
+  readonly deps: Deps;
   readonly clock: Clock;
   readonly observe: Observer;
   /** Maps each caller's `Hold` to that caller's metadata, in order of arrival. */
@@ -33,11 +34,12 @@ export abstract class ProcessHold {
   /** Created lazily, because most callers never read the signal. */
   #requested: AbortController | undefined;
 
-  constructor({ clock, observe }: Deps, name: string, server?: string) {
+  constructor(deps: Deps, name: string, server?: string) {
     this.name = name;
     this.server = server;
-    this.clock = clock;
-    this.observe = observe;
+    this.deps = deps;
+    this.clock = deps.clock;
+    this.observe = deps.observe;
   }
 
   /** The attempt id, used in events. */
@@ -47,6 +49,8 @@ export abstract class ProcessHold {
   abstract get valid(): boolean;
   /** When the lock is lost unless it is renewed, on the clock of this process. */
   abstract get validUntil(): number;
+  /** After a loss: the earliest time at which another process may get the lock, on the clock of this process. */
+  abstract get takeoverAt(): number;
   abstract nextFence(): bigint;
   /**
    * Publishes the metadata of the first caller in {@link holds}. Called whenever the first caller or its metadata may

@@ -1,6 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
+import type { Deps } from '../../util/deps.ts';
+import { StopMonitor } from '../../util/stop-monitor.ts';
 import type { RunOutcome } from '../../protocol/schedule.ts';
 import { resultOf } from '../../util/work-result.ts';
 import type { StartedRun } from './begin.ts';
@@ -43,15 +45,17 @@ export class LiveRun implements ScheduledRun {
   readonly #clock: Clock;
   readonly #until: number;
   readonly #controller = new AbortController();
+  readonly #stopMonitor: StopMonitor;
   #isOver = false;
 
-  constructor(name: string, begun: StartedRun, clock: Clock) {
+  constructor(name: string, begun: StartedRun, deps: Deps) {
     this.name = name;
     this.tick = new Date(begun.run.tick);
     this.fence = begun.run.fence;
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;
-    this.#clock = clock;
+    this.#clock = deps.clock;
+    this.#stopMonitor = new StopMonitor(deps, { kind: 'job', name }, this);
     // Start the time limit at `sentAt`, before the API server stored the run. Other processes start counting only when
     // they see the run. So this process always reaches the limit first.
     this.#until = begun.sentAt + begun.run.atMost;
@@ -95,12 +99,17 @@ export class LiveRun implements ScheduledRun {
     try {
       check();
       // The run may have timed out or been stopped before the work could start.
-      if (this.signal.aborted) return this.#end<T>(undefined, undefined);
+      if (this.signal.aborted) {
+        this.#stopMonitor.onWorkEnded();
+        return this.#end<T>(undefined, undefined);
+      }
       const working = resultOf(() => work(this));
       const ended = working.then(
         (value) => this.#end(value, undefined),
-        (error: unknown) => this.#end<T>(undefined, { error }),
+        (error: unknown) => this.#endWithError<T>(error),
       );
+      // The monitor outlives this call if the run is abandoned while its work continues.
+      void ended.then(() => this.#stopMonitor.onWorkEnded());
       const abandoned = outOfTime.promise.then(() => this.#end<T>(undefined, undefined));
       return await Promise.race([ended, abandoned]);
     } finally {
@@ -112,7 +121,24 @@ export class LiveRun implements ScheduledRun {
 
   #abortIfNeeded(stop: AbortSignal): void {
     const why = this.#invalidReason() ?? (stop.aborted ? stoppedBy(stop, this.name) : undefined);
-    if (why) this.#controller.abort(why);
+    if (why) this.#abort(why);
+  }
+
+  #abort(reason: LeaseholdError): void {
+    const { session } = this.#begun.attempt;
+    const abandonedAt = this.#until + GRACE_MS;
+    if (reason.code === 'LOST') this.#stopMonitor.onLost(Math.min(session.takeoverAt, abandonedAt));
+    else if (reason.code === 'TIMEOUT') this.#stopMonitor.onLost(abandonedAt);
+    else this.#stopMonitor.onStopRequested();
+    this.#controller.abort(reason);
+  }
+
+  #endWithError<T>(error: unknown): RunEnd<T> {
+    const wasAbandoned = this.#isOver;
+    const end = this.#end<T>(undefined, { error });
+    // In all other cases, the event `run-failed` reports the error.
+    if (wasAbandoned || end.outcome === 'stopped') this.#stopMonitor.onError(error, this.signal);
+    return end;
   }
 
   #invalidReason(): LeaseholdError | undefined {

@@ -30,7 +30,7 @@ export async function perform<T>(
   const { fence, tryNumber } = run;
   const lateMs = Math.round(run.began - run.tick);
   deps.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
-  const live = new LiveRun(schedule, begun, deps.clock);
+  const live = new LiveRun(schedule, begun, deps);
   const end = await live.perform(work, stop);
   const ranMs = Math.round(deps.clock.now() - begun.sentAt);
   let confirmed = false;

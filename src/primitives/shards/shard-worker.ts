@@ -2,10 +2,11 @@ import { firstAbort, isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
+import { StopMonitor } from '../../util/stop-monitor.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { resultOf } from '../../util/work-result.ts';
 import type { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
-import type { Held } from '../lock/held.ts';
+import { Hold, type Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { hasWaiters, recordIn } from '../../protocol/record.ts';
@@ -40,6 +41,8 @@ export interface ShardWorkerContext {
    * when the next owner joins the lock's queue.
    */
   readonly handovers: RequestSemaphore;
+  /** Whether the work delays a handover on purpose, as a lock server does until its clients have reported. */
+  readonly delaysHandover: boolean;
   readonly work: ShardWork;
   readonly lockOf: (shard: number) => Lock;
 }
@@ -152,6 +155,7 @@ export class ShardWorker {
     const { name, deps } = this.#context;
     const { shard } = this;
     const { signal, unlink } = linked([held.signal, this.#stop.signal]);
+    const monitor = this.#monitorStop(held, signal);
     this.isOwner = true;
     deps.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
     const owned = {
@@ -162,14 +166,24 @@ export class ShardWorker {
         return held.valid;
       },
     };
-    while (!signal.aborted) await this.#work(owned, signal);
+    while (!signal.aborted) await this.#work(owned, monitor);
     unlink();
     this.isOwner = false;
     const { reason } = signal as { reason: unknown };
     deps.observe({ type: 'shard-ended', shards: name, shard, reason: textOf(reason) });
   }
 
-  async #work(owned: OwnedShard, signal: AbortSignal): Promise<void> {
+  /** The hold notifies the monitor of a loss, and of the end of the work. Only the worker knows of a handover. */
+  #monitorStop(held: Held, signal: AbortSignal): StopMonitor {
+    const { deps, delaysHandover } = this.#context;
+    const monitor = new StopMonitor(deps, { kind: 'shard', name: held.name }, held);
+    if (held instanceof Hold) held.stopMonitor = monitor;
+    if (!delaysHandover) signal.addEventListener('abort', () => monitor.onStopRequested());
+    return monitor;
+  }
+
+  async #work(owned: OwnedShard, monitor: StopMonitor): Promise<void> {
+    const { signal } = owned;
     const { clock } = this.#context.deps;
     const startedAt = clock.now();
     try {
@@ -177,8 +191,10 @@ export class ShardWorker {
       // The work is done. Keep the lock, so that no other member runs the shard's work again.
       await firstAbort(signal);
     } catch (error) {
-      // Ignore errors after the signal has aborted, because work often stops by throwing.
-      if (signal.aborted) return;
+      if (signal.aborted) {
+        monitor.onError(error, signal);
+        return;
+      }
       if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#backoff.reset();
       await this.#backOff(error, signal);
     }

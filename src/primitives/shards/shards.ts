@@ -129,7 +129,7 @@ export class Shards {
   }
 
   async #run(work: ShardWork, options: MemberOptions): Promise<void> {
-    const { signal, hasClients } = options;
+    const { signal, hasClients = false } = options;
     const { api, deps, group, lock } = this.#context;
     const { signal: stop, unlink } = linked([signal, this.#closing]);
     const context = {
@@ -137,6 +137,7 @@ export class Shards {
       api,
       deps,
       work,
+      delaysHandover: hasClients,
       starts: new RequestSemaphore(hasClients ? Infinity : 1, deps.clock),
       handovers: new RequestSemaphore(MAX_HANDOVERS, deps.clock),
       lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),

@@ -1,0 +1,107 @@
+import type { Deps } from './deps.ts';
+import { isError, isLeaseholdError, textOf, unlessThrown } from './errors.ts';
+import type { LeaseholdEvent } from './events.ts';
+
+/** How long work may continue after its signal before it is reported. */
+const WARN_AFTER_MS = 5_000;
+/** The work gets this fraction of the time until a takeover. The rest covers clock drift and the exit itself. */
+const STOP_FRACTION = 0.8;
+/**
+ * How long the work gets if a takeover is already possible. An immediate exit could no longer prevent an overlap, and
+ * would also end processes whose work stops promptly.
+ */
+const LATE_STOP_MS = 1_000;
+/** Limits the search through `cause`, which may be circular. */
+const MAX_CAUSES = 8;
+
+type WorkId = Pick<Extract<LeaseholdEvent, { type: 'work-stuck' }>, 'kind' | 'name'>;
+
+/**
+ * Checks that one `run()` callback stops after its signal has aborted. Reports work that does not, and exits the process
+ * if `exitOnStuckWork` is set. It has no timers until the signal aborts.
+ */
+export class StopMonitor {
+  readonly #deps: Deps;
+  readonly #work: WorkId;
+  readonly #hold: { readonly valid: boolean };
+  #abortedAt: number | undefined;
+  #hasEnded = false;
+  readonly #cancels: (() => void)[] = [];
+
+  constructor(deps: Deps, work: WorkId, hold: { readonly valid: boolean }) {
+    this.#deps = deps;
+    this.#work = work;
+    this.#hold = hold;
+  }
+
+  /** Called when the work is asked to stop while its hold is still renewed. */
+  onStopRequested(): void {
+    if (this.#abortedAt !== undefined) return;
+    this.#start();
+    const timeoutMs = this.#deps.exitPolicy?.stepDownMs;
+    if (timeoutMs !== undefined) this.#exitAfter(timeoutMs);
+  }
+
+  /**
+   * Called when the hold is lost or has expired, also during a step-down. The earliest deadline applies.
+   *
+   * @param takeoverAt - the earliest time at which another process may take over, on the monotonic clock
+   */
+  onLost(takeoverAt: number): void {
+    if (this.#abortedAt === undefined) this.#start();
+    const left = takeoverAt - this.#deps.clock.now();
+    this.#exitAfter(left > 0 ? left * STOP_FRACTION : LATE_STOP_MS);
+  }
+
+  /** Reports an error that the work has thrown after its signal, unless the error is the abort itself. */
+  onError(error: unknown, signal: AbortSignal): void {
+    if (unlessThrown(() => isAbort(error, signal.reason))) return;
+    const stack = unlessThrown(() => (isError(error) ? error.stack : undefined));
+    this.#deps.observe({ type: 'teardown-failed', ...this.#work, error: textOf(error), stack });
+  }
+
+  onWorkEnded(): void {
+    this.#hasEnded = true;
+    for (const cancel of this.#cancels.splice(0)) cancel();
+  }
+
+  #start(): void {
+    this.#abortedAt = this.#deps.clock.now();
+    this.#schedule(WARN_AFTER_MS, () => {
+      const fields = this.#eventFields();
+      if (fields.isHeld && this.#deps.isStepDownWarningMuted?.()) return;
+      this.#deps.observe({ type: 'work-stuck', ...fields });
+    });
+  }
+
+  #exitAfter(delay: number): void {
+    const { exitPolicy, observe } = this.#deps;
+    if (!exitPolicy) return;
+    this.#schedule(delay, () => {
+      const event = { type: 'exiting', ...this.#eventFields() } as const;
+      observe(event);
+      exitPolicy.exit(event);
+    });
+  }
+
+  #schedule(delay: number, task: () => void): void {
+    if (!this.#hasEnded) this.#cancels.push(this.#deps.clock.schedule(delay, task));
+  }
+
+  #eventFields() {
+    const now = this.#deps.clock.now();
+    const waitedMs = Math.round(now - (this.#abortedAt ?? now));
+    return { ...this.#work, waitedMs, isHeld: this.#hold.valid };
+  }
+}
+
+/** Whether the error, or one of its causes, only says that an operation was aborted. */
+function isAbort(error: unknown, reason: unknown, depth = 0): boolean {
+  if (error === reason) return true;
+  if (typeof error !== 'object' || error === null || depth === MAX_CAUSES) return false;
+  // The work's own calls of the client, such as `publish()`, fail with these codes when its hold ends.
+  if (isLeaseholdError(error)) return ['ABORTED', 'CLOSED', 'LOST'].includes(error.code);
+  const { name, cause } = error as Partial<Error>;
+  // axios rejects with a `CanceledError`.
+  return name === 'AbortError' || name === 'CanceledError' || isAbort(cause, reason, depth + 1);
+}

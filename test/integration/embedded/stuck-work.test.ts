@@ -1,0 +1,40 @@
+import { writeFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { Program } from '../../../harness/process/program.ts';
+import { ApiServer } from '../../../src/testing/index.ts';
+import { useDirectory } from '../../support/directory.ts';
+
+const APPLICATION = fileURLToPath(new URL('stuck-work-program.ts', import.meta.url));
+const EXITING = 'exiting because of exitOnStuckWork, as the work of election x is still running';
+const directory = useDirectory();
+
+async function stuckLeader() {
+  const server = await ApiServer.start();
+  onTestFinished(() => server.stop());
+  await writeFile(directory('kubeconfig'), server.kubeconfig());
+  const program = Program.spawn(process.execPath, [APPLICATION, directory('kubeconfig'), 'x'], {});
+  await program.printed(/leads/);
+  return { handler: server.handler, program };
+}
+
+it('a leader that is stuck in a step-down exits with code 1, and says why', async () => {
+  const { program } = await stuckLeader();
+  const { code, errors } = await program.end('SIGTERM');
+  expect(code).toBe(1);
+  expect(errors).toContain(EXITING);
+});
+
+it('a stuck leader warns of its lost term, and exits with code 1', async () => {
+  const { handler, program } = await stuckLeader();
+  handler.handle({
+    method: 'DELETE',
+    url: '/apis/coordination.k8s.io/v1/namespaces/default/leases/x',
+    headers: { authorization: `Bearer ${handler.tokens.ofUser('admin')}` },
+    body: '',
+  });
+  const { code, errors } = await program.finished;
+  expect(code).toBe(1);
+  expect(errors).toContain('lost leadership of election x');
+  expect(errors).toContain(EXITING);
+});
