@@ -3,7 +3,7 @@ import type { LeaseholdEvent } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from './diagnostics.ts';
 
-/** Runs a job that always throws, and returns the process warnings of its first two failures. */
+/** Runs a job that throws in its first two runs, and returns the process warnings. */
 async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
   const warnings = processWarnings();
   await using server = await ApiServer.start();
@@ -14,8 +14,8 @@ async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
     const job = leasehold.once('report', { every: '1s', atMost: '1m' });
     const running = job.run(() => {
       runs += 1;
-      if (runs === 3) resolve();
-      throw new Error('no paper');
+      if (runs <= 2) throw new Error('no paper');
+      resolve();
     });
     running.catch(() => undefined);
   });

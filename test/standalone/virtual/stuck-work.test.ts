@@ -59,7 +59,7 @@ function exitsOf({ events }: TestProcess) {
 function warningsOf({ events }: TestProcess): string {
   const emit = vi.spyOn(process, 'emitWarning').mockReturnValue();
   for (const event of events) emitProcessWarning(event);
-  const text = emit.mock.calls.join('\n');
+  const text = emit.mock.calls.map(([warning]) => String(warning)).join('\n');
   emit.mockRestore();
   return text;
 }
