@@ -56,7 +56,7 @@ export async function supervise(
   return code;
 }
 
-function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
+export function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
   return new Promise((resolve) => {
     // `error` is also emitted when a signal cannot be sent to a running command. Ignore that case.
     child.on('error', (error: NodeJS.ErrnoException) => {
@@ -77,7 +77,7 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
  *
  * @returns an AbortSignal that aborts on SIGTERM or SIGINT
  */
-function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
+export function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
   const shutdown = new AbortController();
   let sigtermCount = 0;
   const forward = (signal: NodeJS.Signals): void => {
