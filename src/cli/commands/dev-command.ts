@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -5,7 +6,7 @@ import type { Command } from 'commander';
 import { textOf } from '../../util/errors.ts';
 import { parseInitialVersion } from '../../testing/api-server/initial-version.ts';
 import { Failure } from '../../cli-runtime/exit-code-of.ts';
-import { EXIT } from '../../cli-runtime/exit-codes.ts';
+import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
 import { withProgramName } from '../../cli-runtime/invocation.ts';
 import { setInvocation } from '../../cli-runtime/output/command-line.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
@@ -32,6 +33,13 @@ leasehold, and for tests.
 Lock servers are built in: leasehold.server('orders') works with any name. If
 you run 'leasehold server orders' yourself, that server is used instead.
 
+With a COMMAND, it runs that command against the server, forwards signals to
+it, and stops when the command exits. It sets KUBECONFIG for the command, and
+removes the variables that could select another cluster: KUBERNETES_MASTER,
+KUBERNETES_SERVICE_HOST and _PORT, HELM_KUBEAPISERVER and LEASEHOLD_URL. A
+program that names its own kubeconfig, or uses a running sidecar, still reaches
+that cluster. The server's own output goes to stderr.
+
 It prints an export command for your shell. In another terminal, run:
   export KUBECONFIG=...                         the line that it printed
   kubectl get leases --watch
@@ -56,14 +64,18 @@ the file of --state has a higher version, the server continues from that one.
 
 Examples
   leasehold dev
+  leasehold dev -- npm run dev
   leasehold dev --port 6443 --state dev.json --kubeconfig dev.kubeconfig
   leasehold dev --initial-resource-version 1763596440927791001
 
-Exit code: 0 when ended by INT, TERM or HUP, or
+Exit code: the command's own; without a command, 0 after INT, TERM or HUP; or
   64     wrong usage
   70     leasehold itself failed
   71     the port is in use, or you are not permitted to use it
   74     the state or the kubeconfig cannot be read or written
+  126    the command was found, but cannot be executed
+  127    the command was not found
+  128+n  the command was ended by signal n
 `;
 
 export function addDevCommand(program: Command): void {
@@ -71,7 +83,8 @@ export function addDevCommand(program: Command): void {
     .command('dev')
     .summary('run a Kubernetes API server for development')
     .description('Runs a Kubernetes API server in this process, for development and tests.')
-    .usage('[options]')
+    .usage('[options] [-- COMMAND [ARGUMENT...]]')
+    .argument('[command...]', 'a command to run against the server')
     .option('--port <number>', 'port to listen on (default: any free port)')
     .option('--state <file>', 'persist all state in this file')
     .option(
@@ -93,15 +106,21 @@ function loadServer() {
     import('../../testing/api-server/state-file.ts'),
     import('../../testing/connect-to-server.ts'),
     import('../../dashboard/server/serve-dashboard.ts'),
+    import('../dev/local-command.ts'),
   ]);
 }
 
-async function run(flags: DevFlags): Promise<void> {
+async function run(command: readonly string[], flags: DevFlags): Promise<void> {
   const port = flags.port === undefined ? 0 : portOf('--port', flags.port, 1);
   const initialResourceVersion = initialVersionOf(flags);
-  const ended = waitForSignal();
-  const [{ ApiServer }, { loadState, StateFile }, { clusterOf }, { serveDashboard }] =
-    await loadServer();
+  const shutdown = shutdownSignal();
+  const [
+    { ApiServer },
+    { loadState, StateFile },
+    { clusterOf },
+    { serveDashboard },
+    { runLocalCommand },
+  ] = await loadServer();
   const { state: stateFile, verbose } = flags;
   const state =
     stateFile === undefined
@@ -123,13 +142,15 @@ async function run(flags: DevFlags): Promise<void> {
     throw portFailure(port, error);
   });
   await using dashboard = flags.dashboard ? await serveDashboard(clusterOf(server)) : undefined;
-  const failed = Promise.withResolvers<never>();
-  // Prevent an unhandled rejection. The error is handled below.
-  failed.promise.catch(() => undefined);
+  const failed = new AbortController();
   const file =
     stateFile === undefined
       ? undefined
-      : new StateFile(stateFile, () => server.state(), failed.reject);
+      : new StateFile(
+          stateFile,
+          () => server.state(),
+          (error) => failed.abort(error),
+        );
   if (file) server.handler.store.subscribe(() => file.touch());
   const kubeconfig = await writeKubeconfig(flags.kubeconfig, server.kubeconfig());
   // Add the dev server's kubeconfig to the commands that the dashboard suggests. Otherwise those commands would run
@@ -138,8 +159,18 @@ async function run(flags: DevFlags): Promise<void> {
   try {
     file?.touch();
     await file?.save();
-    announce(kubeconfig.file, server.url, dashboard?.address);
-    await Promise.race([ended, failed.promise]);
+    if (command.length === 0) {
+      announce(kubeconfig.file, server.url, dashboard?.address);
+      const ended = AbortSignal.any([shutdown, failed.signal]);
+      if (!ended.aborted) await once(ended, 'abort');
+    } else if (shutdown.aborted) {
+      // The signal arrived while the server was starting, so the command would never receive it.
+      process.exitCode = exitCodeOfSignal(shutdown.reason as NodeJS.Signals);
+    } else {
+      announceCommand(kubeconfig.file, dashboard?.address);
+      process.exitCode = await runLocalCommand(command, kubeconfig.file, failed.signal);
+    }
+    failed.signal.throwIfAborted();
     await server.stop();
     await file?.save();
   } catch (error) {
@@ -178,11 +209,13 @@ function fileFailure(what: string, error: unknown): Failure {
   return new Failure(EXIT.file, `${what}: ${textOf(error)}`);
 }
 
-/** Resolves when the process receives SIGINT, SIGTERM or SIGHUP. */
-function waitForSignal(): Promise<void> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => done());
-  });
+/** Aborts when the process receives SIGINT, SIGTERM or SIGHUP. The reason is the name of that signal. */
+function shutdownSignal(): AbortSignal {
+  const shutdown = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => shutdown.abort(signal));
+  }
+  return shutdown.signal;
 }
 
 /**
@@ -195,6 +228,15 @@ function announce(kubeconfig: string, url: string, dashboard: string | undefined
       `# ${url} is ready; Ctrl-C ends it. In another terminal, after the line above:\n` +
       withProgramName(`#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'\n`) +
       (dashboard === undefined ? '' : `# In the browser: ${dashboard}\n`),
+  );
+}
+
+/** Prints the startup message to stderr, because stdout belongs to the command. */
+function announceCommand(kubeconfig: string, dashboard: string | undefined): void {
+  printMessage(
+    'the command uses a local API server. To use it in another terminal:\n' +
+      `  export KUBECONFIG=${quoted(kubeconfig)}` +
+      (dashboard === undefined ? '' : `\nIn the browser:\n  ${dashboard}`),
   );
 }
 

@@ -1,9 +1,9 @@
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../../src/index.ts';
 import { useDirectory } from '../../support/directory.ts';
-import { eventually, Program } from '../../../harness/process/program.ts';
+import { eventually, MAIN, Program } from '../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
 
@@ -119,5 +119,76 @@ describe('leasehold dev', () => {
     const leasehold = await connect({ kubeconfig, ttl: LONG_TTL });
     await leasehold.close();
     expect((await program.end()).errors).toMatch(/^leasehold: POST \/apis\/\S+ 201$/m);
+  });
+});
+
+describe('leasehold dev with a command', () => {
+  const LOCK = [process.execPath, MAIN, 'exec', 'a', '--ttl', LONG_TTL, '--'];
+
+  it('leaves stdout to the command, exits with its code, and removes the kubeconfig', async () => {
+    const script = 'printf %s "$KUBECONFIG"; exit 7';
+    const { code, output, errors } = await dev('--', 'sh', '-c', script).finished;
+    expect(code).toBe(7);
+    expect(errors).toContain(`export KUBECONFIG=${output}\n`);
+    await expect(stat(output)).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+
+  it('uses the local server, whichever cluster or proxy the environment names', async () => {
+    let connections = 0;
+    await using other = createServer((socket) => {
+      connections += 1;
+      socket.destroy();
+    });
+    await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
+    const port = String((other.address() as AddressInfo).port);
+    const url = `http://127.0.0.1:${port}`;
+    const removed = {
+      KUBERNETES_SERVICE_HOST: '127.0.0.1',
+      KUBERNETES_SERVICE_PORT: port,
+      KUBERNETES_MASTER: url,
+      HELM_KUBEAPISERVER: url,
+      LEASEHOLD_URL: url,
+    };
+    const environment = { ...removed, KUBECONFIG: directory('missing'), HTTPS_PROXY: url };
+    const printNames = [process.execPath, '--print', 'Object.keys(process.env).join()'];
+    const program = Program.start(['dev', '--', ...LOCK, ...printNames], environment);
+    const names = (await program.finished).output.trim().split(',');
+    expect(names).toEqual(expect.arrayContaining(['LEASEHOLD_FENCE', 'HTTPS_PROXY']));
+    expect(names.filter((name) => name in removed)).toEqual([]);
+    expect(connections).toBe(0);
+  });
+
+  it.each(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)(
+    'forwards %s, and serves until the command has exited',
+    async (signal) => {
+      const script = `trap 'exec "$@" echo locked' TERM INT HUP; echo up; while :; do sleep 0.1; done`;
+      const program = dev('--', 'sh', '-c', script, 'sh', ...LOCK);
+      await program.printed(/up/);
+      expect(await program.end(signal)).toMatchObject({ code: 0, output: 'up\nlocked\n' });
+    },
+  );
+
+  it('exits with 127 if the command is not found', async () => {
+    expect(await dev('--', directory('missing')).finished).toMatchObject({ code: 127 });
+  });
+
+  it('stops the command if the state can no longer be saved', async () => {
+    await mkdir(directory('states'));
+    const script = 'echo up; read line; exec "$@" cat';
+    const program = dev(
+      '--state',
+      directory('states/dev.json'),
+      '--',
+      'sh',
+      '-c',
+      script,
+      'sh',
+      ...LOCK,
+    );
+    await program.printed(/up/);
+    await rename(directory('states'), directory('moved'));
+    const { code, errors } = await program.goOn();
+    expect(code).toBe(74);
+    expect(errors).toContain('dev.json cannot be written');
   });
 });
