@@ -65,6 +65,14 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     });
   });
 
+  test('leaves the tests of hosts to the full tier', () => {
+    const hosts = 'npm run test:cluster -- cluster/hosts/ releases=all';
+    expect(runCi('--full', 'hosts').commands).toContain(hosts);
+    const { commands } = runCi();
+    expect(commands).not.toContain(hosts);
+    expect(commands.join('\n')).toContain('--exclude **/cluster/hosts/**/*.test.ts');
+  });
+
   test('runs all steps for the ledger', () => {
     const { commands } = runCi('--full');
     expect(commands).toContain('npm run soak releases=all');
