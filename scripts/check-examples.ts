@@ -39,6 +39,8 @@ writeFileSync(
       // NestJS examples use parameter properties.
       erasableSyntaxOnly: false,
       rootDir: '../../..',
+      // The controller guide imports the other files of its example.
+      rootDirs: ['.', '../../../examples/controller'],
     },
     include: ['*.ts', '../../../scripts/examples.d.ts'],
   }),

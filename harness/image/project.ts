@@ -61,3 +61,18 @@ export async function buildClientsImage(
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
   await builder.build({ tag, directory, arguments: { ...base, PROJECT_IMAGE: projectImage } });
 }
+
+/**
+ * Builds the image of examples/Dockerfile.
+ *
+ * @param projectImage - the result of `buildProjectImage`, which is its base
+ */
+export async function buildExamplesImage(
+  builder: Builder,
+  tag: string,
+  projectImage: string,
+): Promise<void> {
+  const directory = join(projectDirectory, 'examples');
+  const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
+  await builder.build({ tag, directory, arguments: { ...base, LEASEHOLD_IMAGE: projectImage } });
+}

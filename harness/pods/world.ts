@@ -43,10 +43,12 @@ export class World {
   }
 
   /** Creates a namespace with a ServiceAccount, its permissions, and the source of the test application. */
-  static async create(environment?: E2eEnvironment): Promise<World> {
+  static async create(
+    environment?: E2eEnvironment,
+    namespace = `leasehold-e2e-${randomUUID().slice(0, 8)}`,
+  ): Promise<World> {
     const where = environment ?? (await surroundings());
     const client = await clientOf(where.kubeconfig);
-    const namespace = `leasehold-e2e-${randomUUID().slice(0, 8)}`;
     await client.expect('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
     const world = new World(client, namespace, where);
     await world.createAccount('application', applicationRules());

@@ -107,7 +107,12 @@ async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
     vitestArgs.push('--exclude', '**/*.long.test.ts');
   // These tests freeze a kubelet or start their own nodes, which is only possible locally.
   if (!hasLocalNode)
-    vitestArgs.push('--exclude', '**/alive.test.ts', '--exclude', '**/{node-failures,release}/*');
+    vitestArgs.push(
+      '--exclude',
+      '**/{alive,controller.long}.test.ts',
+      '--exclude',
+      '**/{node-failures,release}/*',
+    );
   const vitest = spawn('vitest', ['run', '--project', 'e2e', ...vitestArgs], {
     stdio: 'inherit',
     env: { ...process.env, [surroundingsVariable]: path },

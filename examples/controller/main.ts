@@ -1,0 +1,27 @@
+import { createServer } from 'node:http';
+import { connect, untilAborted } from 'leasehold';
+import { type Greeting, watchGreetings } from './greetings.ts';
+import { reconcile } from './reconcile.ts';
+import { WorkQueue } from './work-queue.ts';
+
+const leasehold = await connect({ releaseOnSignals: true, exitOnStuckWork: true });
+// Every replica runs the informer, and never stops it. Only the leader handles its events.
+const informer = await watchGreetings(leasehold.namespace);
+// Followers must pass the probes too, or a rolling update stalls.
+createServer((_, response) => response.end('ok\n')).listen(process.env.PORT ?? 8080);
+
+await leasehold.election('greetings').run(async (term) => {
+  console.log('leading');
+  const queue = new WorkQueue(term.signal, async (name) => {
+    const greeting = informer.get(name, leasehold.namespace);
+    if (greeting) await reconcile(greeting, term);
+  });
+  const enqueue = ({ metadata }: Greeting) => queue.add(metadata.name);
+  informer.on('change', enqueue);
+  informer.list().forEach(enqueue); // the previous leader may have left work undone
+
+  await untilAborted(term.signal); // returning earlier would resign
+  informer.off('change', enqueue);
+  await queue.idle(); // a handover waits for the running reconcile
+  console.log('stopped');
+});
