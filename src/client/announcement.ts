@@ -7,10 +7,10 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { AnnouncedSession, AnnouncedTerm, Announcer } from '../kube/lease/announcer.ts';
 import { builtins } from '../util/builtins.ts';
-import { unlessThrown } from '../util/errors.ts';
+import { textOf, unlessThrown } from '../util/errors.ts';
 import type { Lease } from '../protocol/lease.ts';
 import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
 import { leasePath, withChecksum } from './lease-file.ts';
@@ -56,8 +56,14 @@ export type AnnouncedItem =
 /**
  * Creates a file for the supervisor, `leasehold run`. This process lists its sessions, locks and leadership terms in
  * that file. Returns undefined if there is no supervisor, or the file cannot be created.
+ *
+ * @param warn - called at most once, if the file cannot be created or written
  */
-export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announcement | undefined {
+export function announcementOf(
+  env: NodeJS.ProcessEnv,
+  cluster: Cluster,
+  warn: (message: string) => void,
+): Announcement | undefined {
   const [, directory] = /^\d+:(.+)$/s.exec(env[SUPERVISOR_VARIABLE] ?? '') ?? [];
   if (directory === undefined || !cluster.choice) return undefined;
   const header: AnnouncedProcess = {
@@ -74,14 +80,20 @@ export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announ
     directory,
     `${String(process.pid)}-${builtins.crypto.randomBytes(4).toString('hex')}`,
   );
+  const onError = (error: unknown): void => {
+    warn(
+      `if this process crashes, its locks and elections wait for their TTL, because it cannot report them to leasehold run (${textOf(error)}): let it write to ${dirname(directory)}, as the same user as leasehold run`,
+    );
+  };
   let file: number;
   try {
     file = openSync(path, 'wx', 0o600);
-  } catch {
-    // The supervisor is gone or belongs to another user.
+  } catch (error) {
+    // The supervisor is gone or belongs to another user, or the runtime denies the access.
+    onError(error);
     return undefined;
   }
-  return new Announcement(path, file, text);
+  return new Announcement(path, file, text, onError);
 }
 
 export function pidNamespace(): string | undefined {
@@ -95,6 +107,7 @@ export function pidNamespace(): string | undefined {
  */
 export class Announcement implements Announcer {
   readonly #path: string;
+  readonly #onError: (error: unknown) => void;
   #file: number | undefined;
   readonly #sessions = new Map<string, number>();
   readonly #attempts = new Map<string, number>();
@@ -105,7 +118,8 @@ export class Announcement implements Announcer {
   readonly #free: number[] = [];
   #slots = 0;
 
-  constructor(path: string, file: number, header: string) {
+  constructor(path: string, file: number, header: string, onError: (error: unknown) => void) {
+    this.#onError = onError;
     this.#path = path;
     this.#file = file;
     this.#write(header, 0);
@@ -169,11 +183,15 @@ export class Announcement implements Announcer {
   #write(text: string, position: number): void {
     if (this.#file === undefined) return;
     try {
-      writeSync(this.#file, text, position);
-    } catch {
+      // Write a buffer, because Deno ignores the position when it writes a string.
+      const bytes = Buffer.from(text);
+      writeSync(this.#file, bytes, 0, bytes.length, position);
+    } catch (error) {
       // The disk is full or the supervisor is gone. Delete the file, because an incomplete file is useless. If this
       // process then crashes, its locks are freed only when the TTL expires.
       this.#end(true);
+      // A logger that throws must not interrupt the lock operation that caused this write.
+      unlessThrown(() => this.#onError(error));
     }
   }
 

@@ -21,7 +21,9 @@ import { Leasehold } from './leasehold.ts';
 import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
+import { runtimeWarning } from './runtime.ts';
 import { assumedNamespace, problemText, tokenProblem } from './token-problems.ts';
+import { warnTo } from './warn.ts';
 import { VERSION, checkRuntime } from './version.ts';
 import { warnInWorker } from './exit-warning.ts';
 
@@ -74,6 +76,9 @@ export async function connectTo(
   if (options.identity === '') {
     throw invalid('identity is empty: give a name, or leave it out');
   }
+  const warn = warnTo(options.logger);
+  const unsupported = runtimeWarning(process.versions);
+  if (unsupported !== undefined) warn(unsupported);
   const cluster = await open();
   const { access, transport, namespace, clock } = cluster;
   try {
@@ -107,7 +112,7 @@ export async function connectTo(
       observe({ type: 'container-unknown', warning });
     }
     const identity = { ...own, ...location };
-    const announcement = announcementOf(process.env, cluster);
+    const announcement = announcementOf(process.env, cluster, warn);
     let stopListening = (): void => undefined;
     const leasehold = new Leasehold(
       transport,

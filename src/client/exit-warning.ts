@@ -1,6 +1,7 @@
 import { writeSync } from 'node:fs';
 import { unlessThrown } from '../util/errors.ts';
 import type { EventLogger } from './log.ts';
+import { warnTo } from './warn.ts';
 
 const GUIDE = 'see docs/reference/api.md#signals';
 
@@ -8,8 +9,7 @@ const GUIDE = 'see docs/reference/api.md#signals';
 export function warnInWorker(logger: EventLogger | undefined): void {
   if (process.getBuiltinModule('node:worker_threads').isMainThread) return;
   const message = `releaseOnSignals has no effect in a worker thread, so locks stay held until their TTL: handle the signal in the main thread, and let the worker await close(); ${GUIDE}`;
-  if (logger) logger.warn({}, message);
-  else process.emitWarning(`leasehold: ${message}`);
+  warnTo(logger)(message);
 }
 
 /** Warns if the process exits before `closing` has resolved, as it does if a framework exits on the same signal. */

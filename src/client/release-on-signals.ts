@@ -1,6 +1,7 @@
 import { constants } from 'node:os';
 import { sharedByCopies } from '../util/shared.ts';
 import { outsideOfWork } from '../util/task-tracker.ts';
+import { mayBeDenoRestart, ruleOutDenoRestart } from './deno-watch.ts';
 import type { Leasehold } from './leasehold.ts';
 import { warnIfInterrupted } from './exit-warning.ts';
 
@@ -96,7 +97,8 @@ function onSignal(received: NodeJS.Signals): void {
     // `unlessHandled`. If the application has no listener, the process is about to terminate, so close all clients.
     if (isHeardByOthers && (unlessHandled || !signals.includes(signal))) continue;
     closing += 1;
-    void client.close().then(() => {
+    void client.close().then(async () => {
+      if (!isHeardByOthers && mayBeDenoRestart(signal)) await ruleOutDenoRestart();
       closing -= 1;
       if (closing === 0) onAllClosed(signal, isHeardByOthers);
     });

@@ -1,11 +1,15 @@
-import { existsSync, readdirSync, rmSync, symlinkSync, watch, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  announcementOf,
-  pidNamespace,
-  type Announcement,
-} from '../../../src/client/announcement.ts';
+  existsSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  watch,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { announcementOf, pidNamespace, Announcement } from '../../../src/client/announcement.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
 import { withChecksum } from '../../../src/client/lease-file.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
@@ -25,12 +29,14 @@ const cluster: Cluster = {
 };
 const session = { name: 'a-1f9a3c21', uid: 'uid', ttl: 15 };
 const term = { election: 'controller', identity: 'a_1', acquireTime: '1' };
+const warn = vi.fn();
 let announcements: Announcements;
 
 beforeEach(() => {
   const opened = Announcements.open();
   if (!opened) throw new Error('nowhere to write');
   announcements = opened;
+  warn.mockClear();
 });
 
 afterEach(() => {
@@ -38,7 +44,7 @@ afterEach(() => {
 });
 
 function announce(): Announcement {
-  const announcement = announcementOf(announcements.variables, cluster);
+  const announcement = announcementOf(announcements.variables, cluster, warn);
   if (!announcement) throw new Error('not announced');
   return announcement;
 }
@@ -164,11 +170,21 @@ describe('the announcement file, which lists the sessions and locks of a supervi
   });
 
   it('is not created if no supervisor is running or the supervisor cannot connect to the cluster', () => {
-    expect(announcementOf({}, cluster)).toBeUndefined();
+    expect(announcementOf({}, cluster, warn)).toBeUndefined();
     const { choice: _, ...inMemory } = cluster;
-    expect(announcementOf(announcements.variables, inMemory)).toBeUndefined();
+    expect(announcementOf(announcements.variables, inMemory, warn)).toBeUndefined();
+    expect(warn).not.toHaveBeenCalled();
     announcements.close();
-    expect(announcementOf(announcements.variables, cluster)).toBeUndefined();
+    expect(announcementOf(announcements.variables, cluster, warn)).toBeUndefined();
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/cannot report.*ENOENT/));
+  });
+
+  it('is deleted if a write fails, and the error is reported once', () => {
+    const path = join(directory(), 'read-only');
+    writeFileSync(path, '');
+    new Announcement(path, openSync(path, 'r'), '{}', warn).sessionBegan(session);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'EBADF' }));
+    expect(existsSync(path)).toBe(false);
   });
 
   it('does not throw if the supervisor has exited', () => {

@@ -1,0 +1,9 @@
+import type { EventLogger } from './log.ts';
+
+/** Reports a problem of the process's environment to the logger, or else as a process warning. */
+export function warnTo(logger: EventLogger | undefined): (message: string) => void {
+  return (message) => {
+    if (logger) logger.warn({}, message);
+    else process.emitWarning(`leasehold: ${message}`);
+  };
+}

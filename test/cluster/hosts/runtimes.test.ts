@@ -1,0 +1,204 @@
+import { cp, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
+import { Program } from '../../../harness/process/program.ts';
+import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
+import { MIN_VERSIONS, type Runtime } from '../../../src/client/runtime.ts';
+import { buildIfChanged, DIST } from '../../support/built.ts';
+import { useDirectory } from '../../support/directory.ts';
+import { useFixture } from '../../support/fixture.ts';
+import { installRuntime } from './install-runtime.ts';
+
+type Release = [runtime: Runtime, version: string];
+
+const SUPPORTED: Release[] = [
+  ['bun', MIN_VERSIONS.bun],
+  ['bun', '1.4.5'],
+  ['deno', MIN_VERSIONS.deno],
+  ['deno', '2.9.10'],
+];
+/** The last versions before the supported ones. They cannot use lock servers. */
+const UNSUPPORTED: Release[] = [
+  ['bun', '1.3.14'],
+  ['deno', '2.7.14'],
+];
+const RUN = { bun: ['--no-install'], deno: ['run', '-A'] };
+
+const HOLD = `
+  await leasehold.lock('invoices').acquire();
+  void leasehold.election('controller', ${JSON.stringify(LONG_TERM)}).run(async ({ signal }) => {
+    console.log('holding in', process.pid);
+    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+  });
+  setInterval(() => {}, 1000);`;
+
+const fixture = useFixture();
+const inProject = useDirectory();
+const cli = (): string => inProject('node_modules/leasehold/dist/cli/main.js');
+
+beforeAll(async () => {
+  await buildIfChanged();
+  await cp(DIST, inProject('node_modules/leasehold/dist'), { recursive: true });
+  await cp(join(DIST, '../package.json'), inProject('node_modules/leasehold/package.json'));
+  await writeFile(inProject('package.json'), JSON.stringify({ dependencies: { leasehold: '*' } }));
+});
+
+afterEach(() => {
+  Program.endAll();
+});
+
+/** Writes the application of this test, and returns its path. */
+async function writeApp(body: string): Promise<string> {
+  const { namespace } = fixture();
+  const path = inProject(`${namespace}.mjs`);
+  const source = `
+    import { connect } from 'leasehold';
+    const options = ${JSON.stringify({ namespace, ttl: LONG_TTL, releaseOnSignals: true })};
+    const leasehold = await connect(options);
+    ${body}`;
+  await writeFile(path, source);
+  return path;
+}
+
+async function start([command = '', ...args]: readonly string[]): Promise<Program> {
+  const { cluster, namespace } = fixture();
+  return Program.spawn(command, args, {
+    KUBECONFIG: await applicationKubeconfig(cluster, namespace),
+    DENO_DIR: inProject('.deno'),
+    DENO_NO_UPDATE_CHECK: '1',
+    BUN_RUNTIME_TRANSPILER_CACHE_PATH: inProject('.bun'),
+    DO_NOT_TRACK: '1',
+    NO_COLOR: '1',
+  });
+}
+
+/** Installs the runtime, and returns a function that builds its command line for a script. */
+function useRuntime(...[runtime, version]: Release): (...args: string[]) => string[] {
+  let executable = '';
+  beforeAll(async () => {
+    executable = await installRuntime(runtime, version);
+  });
+  return (...args) => [executable, ...RUN[runtime], ...args];
+}
+
+/** Counts how many of the two Leases of `HOLD` have a holder. */
+async function heldLeases(): Promise<number> {
+  const leases = await Promise.all(['invoices', 'controller'].map(fixture().lease));
+  return leases.filter((lease) => lease?.spec?.holderIdentity).length;
+}
+
+/** Waits until the application has run `HOLD`, and returns its PID. */
+async function untilHolding(app: Program): Promise<number> {
+  const [, pid] = await app.printed(/holding in (\d+)\n/);
+  expect(await heldLeases()).toBe(2);
+  return Number(pid);
+}
+
+describe.each(SUPPORTED)('%s %s', (runtime, version) => {
+  const command = useRuntime(runtime, version);
+
+  async function expectMutualExclusion(lock: string): Promise<void> {
+    const path = await writeApp(`
+      let count = 0;
+      await Promise.all([leasehold, await connect(options)].map(async (client) => {
+        for (let round = 0; round < 5; round++) {
+          await ${lock}.run(async () => {
+            const before = count;
+            await client.lock('other').status();
+            count = before + 1;
+          });
+        }
+        await client.close();
+      }));
+      console.log('count', count);`);
+    const app = await start(command(path));
+    await app.printed(/count \d+\n/);
+    expect(await app.finished).toMatchObject({ code: 0, output: 'count 10\n', errors: '' });
+  }
+
+  test('two clients take turns at a lock, and the process exits without a warning', async () => {
+    await expectMutualExclusion(`client.lock('invoices')`);
+  });
+
+  test('two clients take turns at a lock of a lock server', async () => {
+    fixture().serve('orders');
+    await expectMutualExclusion(`client.server('orders').lock('invoices')`);
+  });
+
+  test('a client gets its locks when it waits for so many that its watches use HTTP/2', async () => {
+    const path = await writeApp(`
+      const names = Array.from({ length: 24 }, (_, index) => 'lock-' + index);
+      for (const name of names) await leasehold.lock(name).acquire();
+      let waiting = 0;
+      const onEvent = ({ type }) => {
+        if (type === 'waiting' && ++waiting === names.length) void leasehold.close();
+      };
+      const waiter = await connect({ ...options, onEvent });
+      await Promise.all(names.map((name) => waiter.lock(name).acquire()));
+      console.log('acquired');
+      await waiter.close();`);
+    const app = await start(command(path));
+    await app.printed(/acquired/);
+    expect(await app.finished).toMatchObject({ code: 0, errors: '' });
+  });
+
+  test.each(['SIGTERM', 'SIGINT'] as const)(
+    '%s releases the lock and the leadership, and terminates the process',
+    async (signal) => {
+      const app = await start(command(await writeApp(HOLD)));
+      await untilHolding(app);
+      expect(await app.end(signal)).toMatchObject({ signal, errors: '' });
+      expect(await heldLeases()).toBe(0);
+    },
+  );
+
+  test.each(['node', runtime])(
+    'leasehold run on %s frees what a killed application held',
+    async (host) => {
+      const supervisor = host === 'node' ? [process.execPath, cli()] : command(cli());
+      const app = await start([...supervisor, 'run', '--', ...command(await writeApp(HOLD))]);
+      process.kill(await untilHolding(app), 'SIGKILL');
+      const { code, errors } = await app.finished;
+      expect(errors).toMatch(/revoked 1 session.*gave up 1 leadership/);
+      expect(code).toBe(137);
+      expect(await heldLeases()).toBe(0);
+    },
+  );
+
+  test('--watch restarts the application after an edit', async () => {
+    const idle = 'setInterval(() => {}, 1000);';
+    const app = await start(command('--watch', await writeApp(`console.log('first'); ${idle}`)));
+    await app.printed(/first/);
+    await writeApp(HOLD);
+    await untilHolding(app);
+  });
+
+  test('SIGTERM also releases and terminates under --watch', async () => {
+    const app = await start(command('--watch', await writeApp(HOLD)));
+    await untilHolding(app);
+    expect(await app.end()).toMatchObject({ signal: 'SIGTERM' });
+    expect(await heldLeases()).toBe(0);
+  });
+
+  if (runtime === 'deno') {
+    test('warns if the application is not permitted to report to leasehold run', async () => {
+      const denied = command('--deny-write', await writeApp('await leasehold.close();'));
+      const app = await start([process.execPath, cli(), 'run', '--', ...denied]);
+      expect((await app.finished).errors).toMatch(
+        /cannot report them to leasehold run.*let it write to/,
+      );
+    });
+  }
+});
+
+describe.each(UNSUPPORTED)('the unsupported %s %s', (runtime, version) => {
+  const command = useRuntime(runtime, version);
+
+  test('connect() warns, and names the oldest supported version', async () => {
+    const app = await start(command(await writeApp('await leasehold.close();')));
+    const [warning] = await app.printedToStderr(/leasehold: \w+ [\d.]+ is not supported.*\n/);
+    expect(warning).toContain(version);
+    expect(warning).toContain(`${MIN_VERSIONS[runtime]} or later`);
+  });
+});
