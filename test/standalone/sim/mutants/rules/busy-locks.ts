@@ -22,7 +22,7 @@ export const busyLocks: Rules = {
     shownBy: REJOIN,
   },
   'rejoin-is-not-cancelled': {
-    rule: 'is cancelled if no caller is left',
+    rule: 'cancels the new attempt if no caller is left',
     without: 'The lock is granted to an entry for which nobody waits.',
     file: 'src/primitives/lock/acquisition.ts',
     find: 'else this.#joinedUid = firstWrite?.uid;',
@@ -30,7 +30,7 @@ export const busyLocks: Rules = {
     shownBy: REJOIN,
   },
   'rejoin-blocks-release': {
-    rule: 'After a failure, the holder releases without it',
+    rule: 'If the combined write fails, the holder releases without the new attempt',
     without: 'A limit on queue entries also rejects the release.',
     file: 'src/primitives/lock/rejoin.ts',
     find: 'this.#result ||',
@@ -46,7 +46,7 @@ export const busyLocks: Rules = {
     shownBy: REJOIN,
   },
   'full-queue-admits-nobody': {
-    rule: 'With fewer ahead, it joins even a full queue',
+    rule: 'If fewer than 64 entries are ahead of it then, it joins even a full queue',
     without: 'Processes that have just released the lock take every free slot.',
     file: 'src/primitives/lock/acquisition.ts',
     find: 'position >= MAX_WAITERS',
@@ -102,7 +102,7 @@ export const busyLocks: Rules = {
     shownBy: FRONT_LABELS,
   },
   'filter-without-labels': {
-    rule: 'one must have its label',
+    rule: 'One entry ahead must have its label',
     without: 'Waiters rely on labels that a policy rejects.',
     file: 'src/protocol/front-labels.ts',
     find: 'hasLabel(record, labelOf(entry))',

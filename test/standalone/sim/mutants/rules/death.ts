@@ -142,7 +142,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
   },
   'sighting-per-wait': {
-    rule: 'What a process has seen of a session outlives its attempts',
+    rule: 'A process remembers what it has seen of other sessions after its own wait has ended',
     without: 'Processes that always wait for less than a TTL never get the lock of a dead holder.',
     file: 'src/session/watched-session.ts',
     find: 'readonly #observation = new Observation();',
@@ -160,7 +160,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/short-waits.test.ts' },
   },
   'dead-for-good': {
-    rule: 'A death counts until an hour after the lock-delay; then the session is observed again',
+    rule: 'It remembers a death until an hour after the lock-delay has ended; then the session is observed again',
     without:
       'An etcd restore revives the session of a live process. Other processes still treat it as dead, and drop every entry that it adds.',
     file: 'src/session/death-detector.ts',
@@ -177,7 +177,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
   },
   'nearest-waiters-observed-only': {
-    rule: 'have not renewed for 1.3 renewal intervals, it observes the whole queue',
+    rule: 'have not renewed for 1.3 renewal intervals, the waiter observes the whole queue',
     without: 'Many dead waiters in a row cost a second TTL.',
     file: 'src/primitives/lock/wait-monitor.ts',
     find: 'overdueInMs === 0',
@@ -185,7 +185,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
   },
   'observation-waits-for-long-ttl': {
-    rule: 'that delay is at most 3 s for waiters',
+    rule: 'that delay is at most 3 s for observing other waiters',
     without: 'A waiter far back starts to observe up to a minute late.',
     file: 'src/primitives/lock/observed-entries.ts',
     find: 'Math.min(delay, MAX_WAITER_DELAY_MS)',
@@ -193,7 +193,7 @@ export const death: Rules = {
     shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
   },
   'outage-widens-observation': {
-    rule: 'unless its own renewal is late too',
+    rule: 'It does not do so if its own renewal is late too',
     without: 'In an outage, every waiter opens a watch for every other.',
     file: 'src/primitives/lock/wait-monitor.ts',
     find: '&& !this.#isOwnRenewalLate()',

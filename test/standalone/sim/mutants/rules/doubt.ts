@@ -11,7 +11,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/unit/kube.test.ts' },
   },
   'unknown-release-is-done': {
-    rule: 'is unknown / takes effect soon or never. The client reads again',
+    rule: 'is unknown / The client reads again to learn the outcome',
     without:
       'A release never arrives, but the client assumes that it succeeded. The entry stays, and its session is alive.',
     file: 'src/primitives/lock/release.ts',
@@ -60,7 +60,7 @@ export const doubt: Rules = {
     shownBy: { scenario: 'doubt', seeds: [1, 60] },
   },
   'void-without-end': {
-    rule: 'After 256 void attempts the process begins another session',
+    rule: 'After 256 abandoned attempts the process begins another session',
     without:
       'Each renewal lists every attempt that ever had an unknown outcome, until the API server rejects the Lease as too large.',
     file: 'src/session/session.ts',
@@ -172,7 +172,7 @@ export const doubt: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'challenge-does-not-look': {
-    rule: 'the owner reads the record, and has lost the lock if that does not name it',
+    rule: 'the owner reads the record. If the record no longer names the attempt, the owner has lost the lock',
     without: 'A holder that does not watch its lock never learns that it was released by force.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'grant.attempt.onChallenge = () => void this.#reread();',

@@ -178,7 +178,7 @@ export const elections: Rules = {
     shownBy: { test: 'test/standalone/virtual/election.test.ts' },
   },
   'resigned-term-goes-on': {
-    rule: '`holderIdentity` becomes empty, `leaseDurationSeconds` 1',
+    rule: '`holderIdentity` becomes empty, `leaseDurationSeconds` becomes 1',
     without:
       'A leader keeps relying on its term until the response to its release, although the release may already be stored.',
     file: 'src/primitives/election/term-lease.ts',
@@ -196,7 +196,7 @@ export const elections: Rules = {
     shownBy: { scenario: 'elections', seeds: [1, 40], breaks: ['overlap'] },
   },
   'former-leader-by-name': {
-    rule: 'A former leader counts from when it sent its last renewal / two processes may share an identity by mistake',
+    rule: 'a former leader counts the `leaseDuration` from when it sent its last renewal / two processes may share an identity by mistake',
     without:
       'A former leader takes over at once from another process with its identity, which still leads.',
     file: 'src/primitives/election/term-lease.ts',
@@ -248,7 +248,7 @@ export const elections: Rules = {
     shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
   },
   'preempts-at-once': {
-    rule: 'when it has seen that term, and has been a candidate, for `preemptAfter`',
+    rule: 'after `preemptAfter`. For that whole time, the term must have been the same',
     without: 'The leader changes whenever a better candidate appears for a moment.',
     file: 'src/primitives/election/preemption.ts',
     find: 'Math.max(this.#since, mayLeadFrom) + this.#settings.preemptAfter',
@@ -265,7 +265,7 @@ export const elections: Rules = {
     shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
   },
   'leaves-it-to-a-better-one-for-ever': {
-    rule: 'It first leaves this to a better candidate, if one is listed, for two `retryPeriod`',
+    rule: 'If a candidate of even higher priority is listed, it first waits for two `retryPeriod`',
     without: 'A listed candidate that cannot lead keeps all others from leading.',
     file: 'src/primitives/election/preemption.ts',
     find: '!this.#hasDeferred && (await this.#isHigherPriorityListed())',

@@ -42,7 +42,7 @@ export const fencing: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'turns-without-end': {
-    rule: 'at 65,535 the process releases the lock',
+    rule: 'When the count of turns reaches 65,535, the process releases the lock',
     without: 'Turn 65,536 has the token of the next grant.',
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'this.valid && this.#turns < MAX_TURNS',
@@ -137,7 +137,7 @@ export const fencing: Rules = {
     shownBy: { scenario: 'doubt', seeds: [1, 60] },
   },
   'watch-without-bookmarks-untried': {
-    rule: 'It opens a watch in the first way that the server accepts',
+    rule: 'The client opens a watch in the first way that the server accepts',
     without: 'If etcd reports no progress, no watch ever begins, and the client polls all locks.',
     file: 'src/kube/lease/lease-watch.ts',
     find: "{ query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },",
@@ -145,7 +145,7 @@ export const fencing: Rules = {
     shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
   },
   'reads-do-not-stand-in': {
-    rule: 'the client reads the Lease every 2 to 15 s until the watch has shown it',
+    rule: 'the client reads the Lease every 2 to 15 s until the watch has caught up',
     without: 'Behind a proxy that holds back watches, a waiter learns of its grant after minutes.',
     file: 'src/kube/lease/fallback-poller.ts',
     find: 'const MAX_WATCH_LAG_MS = 2_000;',

@@ -10,7 +10,7 @@ export const groups: Rules = {
     shownBy: { scenario: 'shards', seeds: [1, 10] },
   },
   'members-of-before-stay': {
-    rule: "If the record's version goes back (a restore of etcd), it challenges them",
+    rule: "If the record's version goes back (a restore of etcd), it challenges the members",
     without:
       'A restore of etcd brings back a former member, which stays as long as its process lives.',
     file: 'src/primitives/group/neighbors.ts',
@@ -53,7 +53,7 @@ export const groups: Rules = {
     shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
   },
   'deadlock-ends-all-waits': {
-    rule: 'so that one of each cycle ends',
+    rule: 'One failed wait is enough to break a cycle',
     without: 'All waits in a cycle fail, and restart at the same time.',
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'compare(locks, other, wait) > 0',

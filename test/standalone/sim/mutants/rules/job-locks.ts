@@ -16,7 +16,7 @@ export const jobLocks: Rules = {
     shownBy: HOLD_TESTS,
   },
   'job-holds-for-ever': {
-    rule: 'or for 11 minutes',
+    rule: 'the operator removes the entry after 11 minutes',
     without: 'A Job that cannot create a Pod blocks its lock for ever.',
     file: `${PROTOCOL}/plan/hold-end.ts`,
     find: 'idleMs >= MAX_JOB_IDLE_MS',
@@ -40,7 +40,7 @@ export const jobLocks: Rules = {
     shownBy: HOLD_TESTS,
   },
   'job-takes-several-permits': {
-    rule: 'and one in a semaphore',
+    rule: 'In a semaphore only one does',
     without: 'A semaphore has more holders than permits.',
     file: `${PROTOCOL}/job-hold.ts`,
     find: '? 1 : parallelism',
@@ -96,7 +96,7 @@ export const jobLocks: Rules = {
     shownBy: TIMEOUT_TESTS,
   },
   'job-times-out-on-free-lock': {
-    rule: 'only if a fresh record allows no progress',
+    rule: 'if a fresh read of the record shows that the lock is still unavailable',
     without: 'A Job that must not wait fails although a permit is free.',
     file: `${PROTOCOL}/plan/max-wait.ts`,
     find: 'draft.writes.length === 0 && draft.steps.every(keepsLockHeld)',

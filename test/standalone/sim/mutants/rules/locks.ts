@@ -11,7 +11,7 @@ export const locks: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'quota-never-full': {
-    rule: 'until the quota has admitted none of its CREATEs for 5 s',
+    rule: 'gives up only when the quota has rejected all of its CREATEs for 5 s',
     without: 'A call waits for ever under a full quota.',
     file: 'src/kube/lease/quota-lag.ts',
     find: 'now - this.#firstRejectedAt < MAX_LAG_MS',
@@ -19,7 +19,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/quota-lag.test.ts' },
   },
   'quota-full-despite-creates': {
-    rule: 'until the quota has admitted none of its CREATEs for 5 s',
+    rule: 'gives up only when the quota has rejected all of its CREATEs for 5 s',
     without: 'A caller in a loop fails although few Leases exist.',
     file: 'src/kube/lease/quota-aware-create.ts',
     find: "if (created.kind === 'done') quotaLag.onCreated();",
@@ -244,7 +244,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
   'release-leaves-its-queue-entry': {
-    rule: 'the holder patches out a late queue entry',
+    rule: 'the holder removes that entry by a patch, too',
     without: 'An attempt that is over stays in the queue, and is granted the lock.',
     file: 'src/primitives/lock/writes.ts',
     find: `

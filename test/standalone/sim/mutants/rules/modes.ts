@@ -27,7 +27,7 @@ export const modes: Rules = {
     shownBy: { scenario: 'permits', seeds: [1, 20] },
   },
   'resizing-ignored': {
-    rule: 'replaces that `of` by the limit',
+    rule: 'settle uses `limit` as the number of permits',
     without: 'A semaphore that somebody has made smaller admits as many holders as before.',
     file: 'src/protocol/mode.ts',
     find: 'resized && resized.stated === of ? resized.limit : (of ?? 0)',
@@ -43,7 +43,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/virtual/lock-pause.test.ts' },
   },
   'resized-record-is-deleted': {
-    rule: 'and keeps the record while it is empty',
+    rule: 'Settle does not delete an empty record that has this annotation',
     without: 'When nobody holds permits, the limit that somebody has set is forgotten.',
     file: 'src/protocol/settle.ts',
     find: 'record.resized !== undefined ||',
@@ -84,7 +84,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
   'downgraded-still-writes': {
-    rule: 'It relies only on shared access from before it sends this',
+    rule: 'It stops relying on exclusive access before it sends this write',
     without: 'The holder relies on exclusive access while others already read.',
     file: 'src/primitives/lock/held.ts',
     find: `

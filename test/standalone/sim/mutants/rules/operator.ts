@@ -27,7 +27,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'operator-ignores-when': {
-    rule: 'The session began in that run',
+    rule: 'the session must have begun between the reported start and end',
     without: "The end of a container's last run revokes the session of the present one.",
     file: 'src/operator/proofs/death.ts',
     find: 'startedAt <= start && start < finishedAt',
@@ -53,7 +53,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'operator-forgets-renewals': {
-    rule: 'and was not renewed since',
+    rule: 'and must not have been renewed since',
     without: 'A process renews after the reported end, so it lives, and loses its locks.',
     file: 'src/operator/proofs/death.ts',
     find: 'renewTime >= last + RESOLUTION_MS',
@@ -79,7 +79,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
   },
   'operator-takes-old-deaths-for-granted': {
-    rule: 'A death counts until an hour after the lock-delay',
+    rule: 'It remembers a death until an hour after the lock-delay has ended',
     without:
       'A restore of etcd brings back a session, and its process lives on. The operator takes away its locks as long as the operator runs.',
     file: 'src/operator/controllers/locks/settler.ts',
@@ -150,7 +150,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
   },
   'leader-pod-of-any-renewal': {
-    rule: 'That includes `renewTime`',
+    rule: '`renewal` includes `renewTime`',
     without:
       'client-go continues the term in another container, and the operator releases its Lease.',
     file: 'src/protocol/leader-pod.ts',
@@ -191,7 +191,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
   },
   'variable-overrides-the-mount': {
-    rule: 'If its signals disagree, or none shows that it runs in the Pod, it writes `?`',
+    rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
     without: 'The end of another container frees the locks of a live process.',
     file: 'src/client/own-container.ts',
     find: 'stated !== mounted',
@@ -199,7 +199,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
   },
   'first-mount-names-the-container': {
-    rule: 'If its signals disagree, or none shows that it runs in the Pod, it writes `?`',
+    rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
     without: "A process that sees its neighbor's mount names the neighbor.",
     file: 'src/client/own-container.ts',
     find: 'another !== undefined',
@@ -207,7 +207,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
   },
   'token-proves-the-pod': {
-    rule: 'If its signals disagree, or none shows that it runs in the Pod, it writes `?`',
+    rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
     without: 'A process with a copied token loses its locks when the Pod ends.',
     file: 'src/client/own-container.ts',
     find: "if (stated === '')",
@@ -215,7 +215,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
   },
   'mounts-of-another-pod-are-ignored': {
-    rule: 'If its signals disagree, or none shows that it runs in the Pod, it writes `?`',
+    rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
     without: 'A process loses its locks when another Pod ends.',
     file: 'src/client/own-container.ts',
     find: 'all.length > 0',
@@ -223,7 +223,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
   },
   'token-of-another-pod-is-ignored': {
-    rule: 'If its signals disagree, or none shows that it runs in the Pod, it writes `?`',
+    rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
     without: 'A process with a wrong POD_UID loses its locks when that Pod ends.',
     file: 'src/client/own-container.ts',
     find: '(tokenPodUid ?? pod.uid) !== pod.uid',
@@ -247,7 +247,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
   'unverified-leader-does-not-watch': {
-    rule: 'it watches its session and its terms',
+    rule: 'watches its own session and terms',
     without: 'Two lead until the next renewal.',
     file: 'src/primitives/election/term-lease.ts',
     find: 'this.#keepAlive.onWatched(lease)',
@@ -255,7 +255,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/virtual/wrong-container.test.ts' },
   },
   'unverified-session-is-not-watched': {
-    rule: 'it watches its session and its terms',
+    rule: 'watches its own session and terms',
     without: 'Two runs of a job overlap until the next renewal.',
     file: 'src/client/leasehold.ts',
     find: 'new Sessions(api, deps, sessionSettings)',
@@ -321,7 +321,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
   'taint-ends-deleted-sessions-at-once': {
-    rule: 'they count from the first list without it',
+    rule: 'counts the 1.3 intervals from its first LIST that lacks the session',
     without:
       'A wrong taint takes the locks of a process that has not yet noticed the deletion of its session.',
     file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
@@ -330,7 +330,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
   'taint-trusts-an-old-silence': {
-    rule: 'unless a list at most 90 s earlier has shown that silence',
+    rule: 'It skips that wait if a LIST at most 90 s earlier has already shown',
     without: 'A wrong taint takes the locks of a process that has resumed its renewals.',
     file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
     find: 'missingSince - listedAt <= MAX_LIST_AGE_MS',

@@ -55,7 +55,7 @@ export const outages: Rules = {
     shownBy,
   },
   'observed-outcome-ignored': {
-    rule: 'a client goes on as soon as the Lease shows the outcome',
+    rule: 'the client continues as soon as its watch shows',
     without: 'A lost response idles the lock for up to 35 s.',
     file: 'src/kube/lease/unless-observed.ts',
     find: 'if (outcome !== undefined) resolve(outcome);',

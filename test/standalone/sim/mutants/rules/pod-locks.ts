@@ -240,7 +240,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-longer-grace-period-forgotten': {
-    rule: 'It uses the longer grace period of a deletion if it has seen one',
+    rule: 'the operator uses that longer period if it has seen it',
     without:
       'A forced deletion follows a deletion with a long grace period, which the container still uses.',
     file: HOLD_ENDS,

@@ -2,7 +2,7 @@ import type { Rules } from '../mutant.ts';
 
 export const repair: Rules = {
   'resign-another-term': {
-    rule: 'a compare-and-swap on what the person saw, repeated only while that is unchanged',
+    rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
     without: 'The leader has changed meanwhile, and the new one is asked or forced to resign.',
     file: 'src/admin/repair/resign.ts',
     find: `
@@ -22,7 +22,7 @@ export const repair: Rules = {
     shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
   },
   'revoke-what-has-renewed': {
-    rule: 'a compare-and-swap on what the person saw, repeated only while that is unchanged',
+    rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
     without:
       'A person sees a dead session, which then renews. It is revoked while its owner holds locks.',
     file: 'src/admin/repair/revoke.ts',

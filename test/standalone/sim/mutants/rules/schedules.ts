@@ -42,7 +42,7 @@ export const schedules: Rules = {
     shownBy: { scenario: 'jobs', seeds: [1, 80], breaks: ['tick-twice', 'overlap', 'fence'] },
   },
   'doubtful-run-is-left': {
-    rule: 'If it is too late for that, the process restores the record',
+    rule: 'the process restores the record, so that another process can run the tick',
     without:
       'A process stops and does not run its tick. Its late request may still write the run, so nobody else runs the tick.',
     file: 'src/primitives/schedule/begin.ts',
@@ -67,7 +67,7 @@ export const schedules: Rules = {
     shownBy: { scenario: 'jobs', seeds: [1, 80], breaks: ['overlap'] },
   },
   'run-counts-from-its-answer': {
-    rule: '`sentAt` is the last moment at which the record did not name it',
+    rule: '`sentAt` is the last moment at which the record certainly did not name the run',
     without: 'Work relies on its run for longer than others wait for it.',
     file: 'src/primitives/schedule/begin.ts',
     find: "if (!entered && read.kind === 'done') sentAt = readAt;",

@@ -122,7 +122,7 @@ export const sessions: Rules = {
     shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
   },
   'validity-by-timer': {
-    rule: 'Each use computes this, as timers of a stalled process do not fire',
+    rule: 'The process reads the clock at each use of the session',
     without: 'A process that was stopped relies on its session until its timers have fired.',
     file: 'src/session/keep-alive.ts',
     find: `
@@ -133,7 +133,7 @@ export const sessions: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40], breaks: ['overlap'] },
   },
   'validity-by-wall-clock': {
-    rule: 'a step of the wall clock does not',
+    rule: 'Setting the wall clock has no effect',
     without: 'If the wall clock is set back, the session is valid for longer than others wait.',
     file: 'src/session/keep-alive.ts',
     find: 'this.#clock = deps.clock;',
@@ -179,7 +179,7 @@ export const sessions: Rules = {
     shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
   },
   'holder-believes-a-stale-watch': {
-    rule: 'also a state without its own entry that is older than its grant',
+    rule: 'It then reads the Lease before it considers the lock lost',
     without:
       'A holder abandons an entry that still exists, and others get the lock while its work is still stopping.',
     file: 'src/primitives/lock/holder-entry.ts',

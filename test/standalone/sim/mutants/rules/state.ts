@@ -10,7 +10,7 @@ export const state: Rules = {
     shownBy: { scenario: 'shared', seeds: [1, 20], breaks: ['counted-once', 'passed-early'] },
   },
   'lost-write-is-left': {
-    rule: 'the writer writes on top of that version, so that the lost one never takes effect',
+    rule: 'the writer writes on top of that version, so that at most one of the two writes takes effect',
     without: 'A delayed write is not visible when its writer checks, and takes effect later.',
     file: 'src/primitives/state/state-cell.ts',
     find: 'settle.length === 0 && !batch.isInDoubt',
@@ -60,7 +60,7 @@ export const state: Rules = {
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },
   'broken-by-an-old-state': {
-    rule: 'which parties believe only after a read',
+    rule: 'a party confirms by a GET that the barrier is broken',
     without: 'A party treats the barrier as broken and leaves, but counts as arrived.',
     file: 'src/primitives/state/arrival.ts',
     find: "(outcome) => outcome === 'broken'",
