@@ -44,7 +44,8 @@ export class SharedConnections {
     this.#access = access;
     this.#endpoint = endpoint;
     this.#clock = clock;
-    this.#supported = endpoint.secure;
+    // On Deno, these connections never become usable. Each watch then gets its own HTTP/1.1 connection.
+    this.#supported = endpoint.secure && process.versions.deno === undefined;
   }
 
   /**

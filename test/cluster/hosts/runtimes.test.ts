@@ -126,15 +126,29 @@ describe.each(SUPPORTED)('%s %s', (runtime, version) => {
     await expectMutualExclusion(`client.server('orders').lock('invoices')`);
   });
 
-  test('a client gets its locks when it waits for so many that its watches use HTTP/2', async () => {
+  test('a client can watch more locks than its limit of dedicated connections', async () => {
     const path = await writeApp(`
       const names = Array.from({ length: 24 }, (_, index) => 'lock-' + index);
       for (const name of names) await leasehold.lock(name).acquire();
-      let waiting = 0;
-      const onEvent = ({ type }) => {
-        if (type === 'waiting' && ++waiting === names.length) void leasehold.close();
+      // Release only after all watches have started. A waiter whose watch fails would get its lock by polling.
+      const watched = new Set();
+      const track = (request, path) => request.once('response', () => {
+        const name = /lock-[0-9]+/.exec(path)?.[0];
+        if (name && path.includes('watch=')) watched.add(name);
+        if (watched.size === names.length) void leasehold.close();
+      });
+      const https = process.getBuiltinModule('node:https');
+      const send = https.request;
+      https.request = (target) => track(send(target), target.path);
+      const http2 = process.getBuiltinModule('node:http2');
+      const open = http2.connect;
+      http2.connect = (...args) => {
+        const session = open(...args);
+        const request = session.request.bind(session);
+        session.request = (headers, flags) => track(request(headers, flags), headers[':path']);
+        return session;
       };
-      const waiter = await connect({ ...options, onEvent });
+      const waiter = await connect(options);
       await Promise.all(names.map((name) => waiter.lock(name).acquire()));
       console.log('acquired');
       await waiter.close();`);
