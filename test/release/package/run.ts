@@ -15,6 +15,7 @@ import {
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually, Program } from '../../../harness/process/program.ts';
+import { checkBundledDependencies } from './bundled-dependencies.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAMS = join(import.meta.dirname, 'programs');
@@ -48,6 +49,7 @@ for (const file of ['LICENSES.txt', 'sbom.cdx.json', 'sbom.cyclonedx.json']) {
   const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
   if (!text.includes('@jsep-plugin/regex')) throw new Error(`${file} lacks the plugins of jsep`);
 }
+checkBundledDependencies(join(project, 'node_modules/leasehold'));
 
 step('start leasehold dev');
 const leasehold = join(project, 'node_modules/.bin/leasehold');
