@@ -2,6 +2,7 @@ import type crypto from 'node:crypto';
 import type http from 'node:http';
 import type http2 from 'node:http2';
 import type https from 'node:https';
+import type net from 'node:net';
 import type stream from 'node:stream';
 import type tls from 'node:tls';
 import type zlib from 'node:zlib';
@@ -22,6 +23,9 @@ export const builtins = {
   },
   get https(): typeof https {
     return process.getBuiltinModule('node:https');
+  },
+  get net(): typeof net {
+    return process.getBuiltinModule('node:net');
   },
   get stream(): typeof stream {
     return process.getBuiltinModule('node:stream');

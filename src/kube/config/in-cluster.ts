@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { AgentOptions } from 'node:https';
-import { isIPv6 } from 'node:net';
+import { builtins } from '../../util/builtins.ts';
 import type { Clock } from '../../util/clock.ts';
 import { LeaseholdError, unlessThrown } from '../../util/errors.ts';
 import type { ClusterAccess } from '../transport/sockets.ts';
@@ -84,7 +84,9 @@ function missing(what: string): LeaseholdError {
  */
 function ownServer(env: NodeJS.ProcessEnv): string | undefined {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
-  return host && port ? `https://${isIPv6(host) ? `[${host}]` : host}:${port}` : undefined;
+  return host && port
+    ? `https://${builtins.net.isIPv6(host) ? `[${host}]` : host}:${port}`
+    : undefined;
 }
 
 function read(file: string): string | undefined {

@@ -1,6 +1,5 @@
 import type { Agent, ClientRequest, RequestOptions } from 'node:http';
 import { asError, LeaseholdError } from '../../util/errors.ts';
-import { isIP } from 'node:net';
 import { builtins } from '../../util/builtins.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { ClusterAccess } from './sockets.ts';
@@ -39,7 +38,7 @@ export class Endpoint {
       host,
       port: Number(url.port) || (this.secure ? 443 : 80),
       // Strip a trailing dot: it matters for DNS resolution, but is not part of the TLS server name.
-      servername: isIP(host) === 0 ? host.replace(/\.$/, '') : '',
+      servername: builtins.net.isIP(host) === 0 ? host.replace(/\.$/, '') : '',
     };
     this.#prefix = (access.forwarding ? url.origin : '') + url.pathname.replace(/\/$/, '');
   }

@@ -1,4 +1,3 @@
-import { isIPv6 } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 
@@ -9,7 +8,7 @@ import { builtins } from '../../util/builtins.ts';
 export function checkServerIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   const error = builtins.tls.checkServerIdentity(host, certificate);
   // `checkIP` throws for an address with a zone.
-  if (!error || !isIPv6(host) || host.includes('%')) return error;
+  if (!error || !builtins.net.isIPv6(host) || host.includes('%')) return error;
   const match = new builtins.crypto.X509Certificate(certificate.raw).checkIP(host);
   return match === undefined ? error : undefined;
 }

@@ -1,4 +1,4 @@
-import { isIPv4, isIPv6 } from 'node:net';
+import { builtins } from '../../util/builtins.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
 import type { Deps } from '../../util/deps.ts';
 import { membersOf } from './service-names.ts';
@@ -24,23 +24,23 @@ const NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_]
 export function parseAddress(
   text: string,
 ): { readonly host: string; readonly port: number | undefined } | undefined {
-  if (isIPv6(text)) return { host: text, port: undefined };
+  if (builtins.net.isIPv6(text)) return { host: text, port: undefined };
   const [, inBrackets, name = '', digits] =
     /^(?:\[([^\]]+)\]|([^:[\]]+))(?::([0-9]{1,5}))?$/.exec(text) ?? [];
   const host = inBrackets ?? name;
-  if (inBrackets === undefined ? !isHost(host) : !isIPv6(host)) return undefined;
+  if (inBrackets === undefined ? !isHost(host) : !builtins.net.isIPv6(host)) return undefined;
   const port = digits === undefined ? undefined : Number(digits);
   return port === 0 || Number(port) > 65_535 ? undefined : { host, port };
 }
 
 export function formatAddress({ host, port }: Address): string {
-  return `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
+  return `${builtins.net.isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
 }
 
 /** Whether the text is a hostname or an IPv4 address. If its last label is numeric, it must be a valid IPv4 address. */
 function isHost(text: string): boolean {
   if (text.length > MAX_HOST_LENGTH || !NAME.test(text)) return false;
-  return isIPv4(text) || !/(^|\.)[0-9]+\.?$/.test(text);
+  return builtins.net.isIPv4(text) || !/(^|\.)[0-9]+\.?$/.test(text);
 }
 
 /** A lock server's entry in the membership group of its service. */
