@@ -51,6 +51,8 @@ When the lock is lost
   It cannot reach processes that left the session (setsid) or run as another
   user (sudo). On macOS it reaches only the command's process group. On Windows
   it cannot work, so leasehold exec refuses to start: use WSL.
+  If the whole machine or container freezes past these times, the command gets
+  only SIGKILL, after it wakes up. Until then it can overlap the next holder.
 
 When the command ends
   the processes that it has left running get a second to end, then SIGTERM, then

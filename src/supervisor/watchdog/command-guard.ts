@@ -218,10 +218,18 @@ export class CommandGuard implements SignalReceiver {
   #end(): void {
     const killAt = (this.#killAt ??= this.#latestKillAt);
     this.#send({ type: 'end', killAt });
-    // Kill the watchdog if it misses the deadline for SIGKILL, for example because it is suspended.
-    // {@link #onWatchdogExit} then kills the command.
     const backstop = killAt - machineNow() + this.#margin * SIGKILL_DELAY_FRACTION;
-    setTimeout(() => this.#watchdog.kill('SIGKILL'), Math.max(0, backstop)).unref();
+    setTimeout(() => this.#onWatchdogLate(), Math.max(0, backstop)).unref();
+  }
+
+  /**
+   * Takes over from a watchdog that has missed the deadline for SIGKILL, for example because it was frozen. Kills the
+   * command's process group without waiting for the watchdog's exit. {@link #onWatchdogExit} kills the other groups.
+   */
+  #onWatchdogLate(): void {
+    this.#watchdog.kill('SIGKILL');
+    if (!this.#watchdog.connected || this.#group === undefined) return;
+    new CommandProcesses(this.#group, this.#mark).signal('SIGKILL');
   }
 
   async #onWatchdogExit(): Promise<void> {

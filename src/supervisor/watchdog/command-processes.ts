@@ -66,13 +66,34 @@ export class CommandProcesses {
     return true;
   }
 
-  /** Sends SIGTERM. Sends SIGKILL later, when `isLate` returns `true`. Resolves when all processes have exited. */
+  /**
+   * Sends SIGTERM, and SIGKILL when `isLate` returns `true`. Resolves when all processes have exited.
+   *
+   * If the deadline has already passed, as after a freeze, sends only SIGKILL. Another process may hold the lock by
+   * then, so the command must not be resumed or run its SIGTERM handler.
+   */
   async end(isLate: () => boolean): Promise<void> {
+    const hasExited = !isLate() && (await this.#terminate(isLate));
+    if (!hasExited) await this.#kill();
+  }
+
+  /** Sends SIGTERM, and resolves with whether all processes have exited before the deadline. */
+  async #terminate(isLate: () => boolean): Promise<boolean> {
     const groups = this.#groups();
+    if (isLate()) return false;
     for (const group of groups) signalGroup(group, 'SIGTERM');
     // Send SIGCONT too, because a suspended process cannot handle SIGTERM.
     for (const group of groups) signalGroup(group, 'SIGCONT');
-    if (await this.untilGone(isLate)) return;
+    while (!isLate()) {
+      if (!this.running) return true;
+      await delay(POLL_MS);
+    }
+    return false;
+  }
+
+  async #kill(): Promise<void> {
+    // Kill the known group before searching for others, because scanning `/proc` is slow on an overloaded machine.
+    this.signal('SIGKILL');
     while (this.running) {
       for (const group of this.#groups()) {
         // Do not kill the watchdog of a nested `leasehold exec`. That watchdog still has to kill the nested command,

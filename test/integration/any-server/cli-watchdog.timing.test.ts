@@ -1,4 +1,4 @@
-/** Tests of `leasehold exec` in which a TTL expires in real time. */
+/** Tests of the watchdog of `leasehold exec` and `leasehold elect` in which a TTL expires in real time. */
 import { expect, onTestFinished, test } from 'vitest';
 import { monotonic } from '../../cluster/chaos/history.ts';
 import { StallWatch, stalledWithin } from '../../cluster/chaos/stalls.ts';
@@ -73,6 +73,36 @@ test('given an exec process suspended by SIGSTOP, the command is killed before a
   expect(ended.code).toBe(79);
   expect(ended.errors).toMatch(/^leasehold: .*; the command was ended\n$/);
 });
+
+test.each([
+  ['exec', 'watchdog'],
+  ['exec', 'leasehold'],
+  ['elect', 'watchdog'],
+  ['elect', 'leasehold'],
+] as const)(
+  '%s does not run the SIGTERM handler of a command that was frozen until after a takeover (%s wakes up first)',
+  async (verb, first) => {
+    const ttl = `${String(SHORT_TTL_MS)}ms`;
+    const times = {
+      exec: ['--ttl', ttl],
+      elect: ['--lease-duration', ttl, '--renew-deadline', '5s', '--retry-period', '500ms'],
+    }[verb];
+    const start = (script: string): Program =>
+      fixture().start(verb, 'frozen', ...times, '--', 'sh', '-c', script);
+    const holder = start('trap "echo late write" TERM; echo "pid $$"; read line');
+    const [line, pid] = await holder.printed(/pid (\d+)\n/);
+    const ids = { leasehold: holder.pid, watchdog: childOf(holder.pid), command: Number(pid) };
+    for (const id of Object.values(ids)) process.kill(id, 'SIGSTOP');
+    const next = start('echo mine; read line');
+    await next.printed(/mine/);
+    process.kill(ids[first], 'SIGCONT');
+    await eventually('the end of the command', allGone([ids.command]));
+    holder.child.kill('SIGCONT');
+    await holder.printedToStderr(/the command was ended/);
+    expect((await holder.killAll()).output).toBe(line);
+    await next.goOn();
+  },
+);
 
 test.each([false, true])(
   'deleting the Lease kills a command that ignores SIGTERM (watchdog stopped: %s)',
