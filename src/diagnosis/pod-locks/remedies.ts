@@ -15,7 +15,7 @@ export function deletion({ namespace, name }: ProblemPod): Command {
  * If a finalizer keeps the Job, a default deletion hangs and leaves the Pods. A foreground deletion removes the Pods
  * first, even those of a Job that is already terminating.
  */
-export function jobDeletion({ namespace, name }: JobName): Command {
+function jobDeletion({ namespace, name }: JobName): Command {
   return [
     'kubectl',
     'delete',
