@@ -16,12 +16,13 @@ async function handOver({ lease, pod }: PreparedHandover): Promise<void> {
 }
 
 serve({
-  watch: (pods: string) =>
-    client.follow(`${pods}?watch=true`, (chunk) => {
+  watch: async (pods: string) => {
+    await client.follow(`${pods}?watch=true`, (chunk) => {
       if (!prepared || !chunk.includes('"phase":"Succeeded"')) return;
       void handOver(prepared);
       prepared = undefined;
-    }),
+    });
+  },
   prepare: (next: PreparedHandover) => {
     prepared = next;
   },
