@@ -255,9 +255,11 @@ _leasehold_renew() {
     if [[ $lh_status == 410 || $third -le 0 ]]; then
       trap 'exit 79' USR1 # The command may end before the rest of this.
       left=$((lh_now + (left < lh_margin ? left : lh_margin)))
-      _leasehold_kill TERM "$1"
-      _leasehold_now
-      sleep "$(_leasehold_seconds "$((left - lh_now))")" || true
+      if ((left > lh_now)); then
+        _leasehold_kill TERM "$1"
+        _leasehold_now
+        sleep "$(_leasehold_seconds "$((left - lh_now))")" || true
+      fi
       _leasehold_kill KILL "$1"
       exit 79
     fi

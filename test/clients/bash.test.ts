@@ -82,6 +82,18 @@ describe.concurrent('leasehold_run in bash', () => {
     expect(isAlive(pid)).toBe(false);
   });
 
+  it('sends only SIGKILL if the lock has expired during a freeze', async () => {
+    // The sleep between two renewals acts as the freeze: it outlasts the lock, and no renewal follows.
+    const script = `source '${CLIENT}'; exec 8>&1
+      kill() { if [[ $1 == -s ]]; then echo "sent $2" >&8; fi; builtin kill "$@"; }
+      sleep() { if [[ \${FUNCNAME[1]} == _leasehold_renew ]]; then lh_until=0; _leasehold_ask() { :; }; fi; }
+      leasehold_run frozen /bin/sleep 600`;
+    const program = Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: sidecar.url });
+    const [, first] = await program.printed(/sent (\w+)\n/);
+    expect(first).toBe('KILL');
+    expect((await program.finished).code).toBe(79);
+  });
+
   it('exits with distinct codes for an unreachable sidecar, a rejected request and wrong usage', async () => {
     const codes = [
       runInBash(broken.url, '--wait', '0s', 'invoices', 'true'),
