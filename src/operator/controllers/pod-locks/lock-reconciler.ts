@@ -61,6 +61,12 @@ export async function reconcileLock(
     if (signal.aborted) break;
     const next = replan();
     for (const uid of next.delayed) state.delayed.add(uid);
+    // The lock is idle until its holder starts, so no other request competes with an ungating.
+    const ungatings = next.steps.filter(({ type }) => type === 'ungate').flatMap(sendStep);
+    if (ungatings.length > 0) {
+      await Promise.all(ungatings);
+      continue;
+    }
     const requests = next.steps.flatMap(sendStep);
     const write = next.writes.find((one) => !failed.has(writeKey(one)));
     if (write) requests.push(sendWrite(write));
