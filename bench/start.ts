@@ -16,7 +16,7 @@ const run = promisify(execFile);
 const root = join(import.meta.dirname, '..');
 const entry = pathToFileURL(join(root, 'dist/index.js')).href;
 const program = join(root, 'dist/cli/main.js');
-const runs = 9;
+const runs = 25;
 const processes = 5;
 const heldLocks = 1_000;
 /** Time for a process to finish its startup work before its memory is measured. */
