@@ -71,6 +71,10 @@ describe('npm run demo', () => {
     const environment = { TEMP: directory, ...AS_ON_WINDOWS };
     const demo = Program.spawn(process.execPath, [RUN, ...LONG_RUN_ARGS], environment);
     started.push(demo);
+    // Wait for each stage, because on an overloaded machine they can outlast one poll together.
+    await portOf(demo);
+    await demo.printed(/worker-\d+ is killed \(SIGKILL\) while it holds/);
+    await demo.printed(/RECOVERED in .*: the leadership of worker-\d+ goes to worker-/);
     // On other platforms, a freeze precedes this fault.
     await demo.printed(/lock-server-\d+ is killed \(SIGKILL\)/);
     const { code, output } = await demo.end('SIGINT');

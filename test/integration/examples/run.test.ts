@@ -9,7 +9,11 @@ import { runExample, started } from './playing.ts';
 
 test('npm run example lists the available examples if the name is invalid', async () => {
   const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../../examples') });
-  const names = pages.map((page) => dirname(page)).toSorted();
+  // The controller needs a custom resource, which the embedded API server cannot store.
+  const names = pages
+    .map((page) => dirname(page))
+    .filter((name) => name !== 'controller')
+    .toSorted();
   expect(names).toContain('coupons');
   for (const name of ['nothing', '../coupons', '']) {
     const { program } = await started(name, onTestFinished);
