@@ -183,6 +183,29 @@ describe('a Job with max-wait', () => {
     expect(noticesAbout(operator, 'job-1').at(-1)).toContain('suspended, finished or deleted');
   });
 
+  test.each([
+    ['start', false],
+    ['timeout', true],
+  ])('is retried with backoff if a webhook drops the condition of its %s', async (_, isHeld) => {
+    if (isHeld) await world.gated('holder');
+    let writes = 0;
+    let isDropped = true;
+    intercept(operator.requests, ({ method, path, body }, send) => {
+      // The limit ends a hot loop, which would otherwise stop virtual time.
+      if (isDropped && method === 'PATCH' && path.includes('/jobs/') && (writes += 1) < 100)
+        Object.assign(body as object, { status: { conditions: [] } });
+      return send();
+    });
+    await submit(NO_WAIT);
+    await world.time.advance(10_000);
+    expect(writes).toBeLessThan(20);
+    const events = operator.reports.flatMap(podLockNotices).map(({ notice }) => notice.message);
+    expect(events.join()).toContain('exempt the operator from mutating admission');
+    isDropped = false;
+    await world.time.advance(40_000);
+    expect(world.conditionsOf('job')).toHaveLength(1);
+  });
+
   test('never starts a Pod that it has orphaned', async () => {
     await world.gated('holder');
     await submit({ 'max-wait': '1m' });

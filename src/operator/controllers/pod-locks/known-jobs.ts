@@ -35,6 +35,7 @@ export class KnownJobs {
     const condition = { type: ACQUIRED_CONDITION, reason: 'LockAcquired', message };
     const written = await addCondition(requests, job, condition, clock.wall());
     if ((await this.#afterWrite(job, written)).job?.hasBegun) report({ type: 'job-began', job });
+    else if (written.kind === 'done') throw notStored(job, condition.type);
   }
 
   async timeOut({ type, job, cause }: Timeout, message: string): Promise<void> {
@@ -44,6 +45,8 @@ export class KnownJobs {
     const written = await (isSkipped
       ? deleteJob(requests, job)
       : addCondition(requests, job, condition, clock.wall()));
+    if (!isSkipped && written.kind === 'done' && lockingJob(written.body).state !== 'finishing')
+      throw notStored(job, condition.type);
     const after = written.kind === 'done' ? undefined : await this.#afterWrite(job, written);
     const isApplied = !after || (written.kind === 'unknown' && after.state !== 'active');
     if (isApplied && cause !== 'job-deleted')
@@ -93,4 +96,11 @@ export class KnownJobs {
     );
     return { ...job, hasBegun };
   }
+}
+
+/** Such a write must count as failed. Otherwise the plan would repeat it without a backoff. */
+function notStored({ name }: JobName, condition: string): Error {
+  return new Error(
+    `the API server accepted the condition ${condition} of Job ${name}, but did not store it: exempt the operator from mutating admission on jobs/status`,
+  );
 }

@@ -41,9 +41,9 @@ export async function reconcileLock(
   };
   const replan = (): Plan => plan(state.facts(startedAt));
   const sendStep = (step: Step): Promise<void>[] => {
-    const key = stepKey(step);
-    if (sent.has(key)) return [];
-    sent.add(key);
+    const { key, version = '' } = identify(step);
+    if (failed.has(key) || sent.has(`${key} ${version}`)) return [];
+    sent.add(`${key} ${version}`);
     return [attempt(key, () => applyStep(state, step), 'pod' in step ? step.pod : undefined)];
   };
   const sendWrite = (write: RecordWrite): Promise<void> => {
@@ -80,12 +80,12 @@ export async function reconcileLock(
   return { isDone: failed.size === 0, requeueAt: Math.min(requeueAt, observeAt) };
 }
 
-/** A step for a newer version of its object is a new step. */
-function stepKey(step: Step): string {
-  if (step.type === 'read-record') return step.type;
-  if (step.type === 'read-job') return `${step.type} ${jobKey(step.job)}`;
+/** A step is sent again for a newer version of its object, unless it has failed. */
+function identify(step: Step): { readonly key: string; readonly version?: string } {
+  if (step.type === 'read-record') return { key: step.type };
+  if (step.type === 'read-job') return { key: `${step.type} ${jobKey(step.job)}` };
   const { uid, resourceVersion } = 'job' in step ? step.job : step.pod;
-  return `${step.type} ${uid} ${resourceVersion}`;
+  return { key: `${step.type} ${uid}`, version: resourceVersion };
 }
 
 function writeKey(write: RecordWrite): string {
