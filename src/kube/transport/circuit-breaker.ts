@@ -35,6 +35,8 @@ export class CircuitBreaker implements Requests {
   readonly #waiting = new Set<() => void>();
   #hasWriteFailed = false;
   #hasWatchFailed = false;
+  /** Whether a call has failed since the last response. Renewals do not count. */
+  #hasCallFailed = false;
   #probeFailure: Unknown | undefined;
   #probing: AbortController | undefined;
   #probedAt = -Infinity;
@@ -76,7 +78,10 @@ export class CircuitBreaker implements Requests {
     }
     const outcome = await this.#monitor.request<T>(request);
     if (outcome.kind !== 'unknown') this.reset();
-    else if (!signal?.aborted && outcome.status !== 200) this.#suspect(request);
+    else if (!signal?.aborted && outcome.status !== 200) {
+      this.#hasCallFailed ||= request.lane !== 'heartbeats';
+      this.#suspect(request);
+    }
     return outcome;
   }
 
@@ -98,6 +103,7 @@ export class CircuitBreaker implements Requests {
   reset(): void {
     this.#hasWriteFailed = false;
     this.#hasWatchFailed = false;
+    this.#hasCallFailed = false;
     this.#probeFailure = undefined;
     for (const end of this.#waiting) end();
   }
@@ -160,8 +166,11 @@ export class CircuitBreaker implements Requests {
     for (;;) {
       await pause(this.#clock, this.#backoff.next(), signal);
       if (signal.aborted) break;
+      // If the first probe was lost, calls would fail on a closed circuit until that probe times out.
+      const isUndecided = this.#hasCallFailed && !this.#probeFailure;
       // A process that only renews sends no further probes: they would compete with its renewals after the outage.
-      if (this.#waiting.size > 0 || this.#monitor.hasOverdueCalls) void this.#probe(probing, true);
+      if (isUndecided || this.#waiting.size > 0 || this.#monitor.hasOverdueCalls)
+        void this.#probe(probing, true);
       else if (!first.isInFlight) probing.abort();
     }
     this.#probing = undefined;

@@ -116,6 +116,30 @@ it('a process that only reads sends only probes during an outage', async () => {
   expect(world.requests.filter(on('b')).length).toBeLessThan(20);
 });
 
+it('a lost probe does not keep the circuit closed in the next outage', async () => {
+  const { world, time, b } = await start();
+  const read = (): void =>
+    void b
+      .lock('long')
+      .status()
+      .catch(() => undefined);
+  const found = world.injectEach(on('b', 'get', 'leasehold-probe'), { kind: 'lose-request' });
+  const heal = world.injectEach(on('b', 'get', 'long'), UNAVAILABLE);
+  read();
+  await time.advance(10);
+  found();
+  heal();
+  await time.advance(1_500);
+  await time.settled(b.acquire('x'));
+
+  world.injectEach(on('b'), UNAVAILABLE);
+  for (let count = 0; count < 70; count += 1) {
+    read();
+    await time.advance(100);
+  }
+  expect(world.requests.filter(on('b', 'get', 'long')).length).toBeLessThan(40);
+});
+
 it('a call that times out unsent has the cause of the outage', async () => {
   const { world, time, a } = await start();
   world.injectEach(on('a'), UNAVAILABLE);
@@ -247,6 +271,15 @@ describe('with a TTL of 5 minutes', () => {
     await time.advance(13_000);
     void held.release();
     expect((await world.timed(next)).took).toBeLessThan(3_000);
+  });
+
+  it('a CREATE on a dead connection is repeated within 3 s', async () => {
+    const { world, a } = await start();
+    const heal = world.injectEach((request) => request.process === 'a' && !request.isHedge, {
+      kind: 'lose-request',
+    });
+    Object.assign(a.requests, { dropConnections: heal });
+    expect((await world.timed(a.acquire('x'))).took).toBeLessThan(3_000);
   });
 
   it('writes of varying latency do not look like dead connections', async () => {
