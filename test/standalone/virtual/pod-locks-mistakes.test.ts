@@ -247,10 +247,18 @@ describe('a Pod that cannot start', () => {
   test('keeps the lock if another operator has granted it, despite an earlier rejection', async () => {
     rejectUpdates().add('holder');
     await world.gated('holder');
-    const other = await world.operate();
+    const other = world.operator({ podLocks: true });
+    const delivered = Promise.withResolvers<undefined>();
+    intercept(other.requests, ({ method, query }, send) =>
+      method === 'PATCH' && !query?.dryRun ? delivered.promise.then(send) : send(),
+    );
+    other.lead();
+    await world.idle();
     await world.gated('next');
-    other.stop();
     await world.time.advance(10_000);
+    delivered.resolve(undefined);
+    await world.idle();
+    expect(world.ungated()).toEqual(['holder']);
     expect(world.entries()).toEqual(['holder', 'next']);
   });
 
