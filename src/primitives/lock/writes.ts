@@ -11,12 +11,13 @@ import {
   type LockRecord,
 } from '../../protocol/record.ts';
 import { lockSpec, settle, type RecordChange, type RecordUpdate } from '../../protocol/settle.ts';
-import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
+import { noResponse, type Failure, type LeaseOutcome, type Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
 import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
 import { grantedVersion } from './attempt-position.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
+import { HedgedWrite } from './hedged-write.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface CreateFailure {
@@ -28,23 +29,11 @@ export interface CreateFailure {
   readonly changes: number;
 }
 
-/** @param queueSignal - cancels the request while it is unsent */
+/** @param signal - aborts when the caller gives up */
 export function create(
   target: LockTarget,
   attempt: Attempt,
-  queueSignal?: AbortSignal,
-): Promise<Grant | CreateFailure> {
-  const { context, view } = target;
-  return unlessObserved(view, context.deps.clock, sendCreate(target, attempt, queueSignal), () => {
-    const version = grantedVersion(view, attempt);
-    return version === undefined ? undefined : { attempt, version, how: 'created' as const };
-  });
-}
-
-async function sendCreate(
-  target: LockTarget,
-  attempt: Attempt,
-  queueSignal: AbortSignal | undefined,
+  signal?: AbortSignal,
 ): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
   const { api, deps } = context;
@@ -55,10 +44,31 @@ async function sendCreate(
     metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
     spec: lockSpec(attempt.session.name, now),
   };
-  const outcome = await api.create(lease, { queueSignal });
-  if (outcome.kind !== 'done') return { failure: outcome, changes };
-  view.wrote(outcome.body, changes);
-  return { attempt, version: versionOf(outcome.body), how: 'created' };
+  const write = new HedgedWrite(context, attempt, signal, (limits) => api.create(lease, limits));
+  const response = write.response.then((outcome): Grant | CreateFailure => {
+    if (outcome.kind !== 'done') return { failure: outcome, changes };
+    view.wrote(outcome.body, changes);
+    return { attempt, version: versionOf(outcome.body), how: 'created' };
+  });
+  return unlessObserved(view, deps.clock, response, () => {
+    const version = grantedVersion(view, attempt);
+    return version === undefined ? undefined : { attempt, version, how: 'created' as const };
+  }).finally(() => endWrite(target, attempt, 'create', write));
+}
+
+async function endWrite(
+  target: LockTarget,
+  attempt: Attempt,
+  request: string,
+  write: HedgedWrite,
+): Promise<void> {
+  if (!(await write.end())) return;
+  markIfInDoubt(
+    target,
+    attempt,
+    request,
+    noResponse('the request was overdue, and was sent again'),
+  );
 }
 
 /** The fields of an attempt's entry that are the same for a holder and a waiter. */
@@ -97,17 +107,19 @@ export function join(
   attempt: Attempt,
   { uid, queue }: LockRecord,
   seen: bigint,
-  queueSignal?: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<LeaseOutcome> {
   const { context, name, view } = target;
   const patch = {
     metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
   };
-  const response = context.api.patch(name.lease, patch, { queueSignal });
-  return unlessObserved(view, context.deps.clock, response, () => {
+  const write = new HedgedWrite(context, attempt, signal, (limits) =>
+    context.api.patch(name.lease, patch, limits),
+  );
+  return unlessObserved(view, context.deps.clock, write.response, () => {
     const lease = view.state()?.lease;
     return lease && hasEntry(lease, attempt.id) ? observedAs(lease) : undefined;
-  });
+  }).finally(() => endWrite(target, attempt, 'join', write));
 }
 
 /**

@@ -233,6 +233,75 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.timed(released)).took).toBeLessThan(2_100);
   });
 
+  it.each(['acquire', 'tryAcquire'] as const)(
+    'a lost CREATE of %s is repeated after 2 s',
+    async (call) => {
+      const { world, time, a } = await start();
+      const heal = world.injectEach(on('a', 'create'), { kind: 'lose-request' });
+      const acquired = a.lock('x')[call]();
+      await time.advance(100);
+      heal();
+      const { value, took } = await world.timed<{ valid: boolean } | undefined>(acquired);
+      expect(value?.valid).toBe(true);
+      expect(took).toBeLessThan(2_100);
+    },
+  );
+
+  it('a lost join is repeated after 2 s', async () => {
+    const { world, time, b } = await start();
+    const heal = world.injectEach(on('b', 'patch'), { kind: 'lose-request' });
+    void b.acquire('long');
+    await time.advance(500);
+    heal();
+    expect(b.eventsOf('waiting')).toHaveLength(0);
+    await time.advance(2_000);
+    expect(b.eventsOf('waiting')).toHaveLength(1);
+  });
+
+  it.each([
+    ['the first request', [10_000, 1]],
+    ['the hedge', [3_000, 8_000]],
+  ])('a CREATE does not block the lock if %s arrives after the release', async (_, delays) => {
+    const { world, time, a, b } = await start();
+    world.inject((request) =>
+      on('a', 'create', 'x')(request)
+        ? { kind: 'slow', there: delays.shift() ?? 1, back: 1 }
+        : undefined,
+    );
+    const held = await time.settled(a.acquire('x'));
+    await time.settled(held.release());
+    await time.advance(10_000);
+    expect(world.store.peek('x')).toBeDefined();
+    expect((await world.timed(b.acquire('x'))).took).toBeLessThan(3_000);
+  });
+
+  it('a hedge that gets a 429 neither fails a slow try nor puts it in doubt', async () => {
+    const { world, time, a } = await start();
+    const faults: Fault[] = [
+      { kind: 'slow', there: 4_000, back: 1 },
+      { kind: 'refuse', status: 429, retryAfter: 1_000 },
+    ];
+    world.inject((request) => (on('a', 'create', 'x')(request) ? faults.shift() : undefined));
+    expect((await time.settled(a.lock('x').tryAcquire()))?.valid).toBe(true);
+    expect(faults).toEqual([]);
+    expect(a.eventsOf('doubt')).toEqual([]);
+  });
+
+  it.each(['lose-request', 'lose-answer'] as const)(
+    'no CREATE outlasts its call by over 2 s after %s',
+    async (kind) => {
+      const { world, time, a } = await start();
+      world.injectEach(on('a', 'create'), { kind });
+      const calls = Array.from({ length: 50 }, (_, index) =>
+        outcomeOf(a.acquire(`x-${String(index)}`, { timeout: 1_500 })),
+      );
+      await time.advance(500);
+      expect(a.meter.pending).toBeGreaterThanOrEqual(calls.length);
+      await time.advance(3_200);
+      expect(a.meter.pending).toBeLessThan(2);
+    },
+  );
+
   it('a slow release is hedged once', async () => {
     const { world, time, held } = await start();
     world.injectEach(on('a', 'remove'), { kind: 'slow', there: 7_000, back: 1 });
@@ -273,13 +342,13 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.timed(next)).took).toBeLessThan(3_000);
   });
 
-  it('a CREATE on a dead connection is repeated within 3 s', async () => {
+  it('a read on a dead connection is repeated within 3 s', async () => {
     const { world, a } = await start();
     const heal = world.injectEach((request) => request.process === 'a' && !request.isHedge, {
       kind: 'lose-request',
     });
     Object.assign(a.requests, { dropConnections: heal });
-    expect((await world.timed(a.acquire('x'))).took).toBeLessThan(3_000);
+    expect((await world.timed(a.shared.counter('x').add(1))).took).toBeLessThan(3_000);
   });
 
   it('writes of varying latency do not look like dead connections', async () => {

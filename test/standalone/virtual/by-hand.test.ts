@@ -28,7 +28,8 @@ describe('after manual edits and restores', () => {
     const { world, time, b, c, held: first } = await locked();
     const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
     await time.advance(5_000);
-    world.injectOnce(on('b', 'create', 'x'), { kind: 'slow', there: 1, back: 3_000 });
+    // The response arrives before a hedge would find the new holder.
+    world.injectOnce(on('b', 'create', 'x'), { kind: 'slow', there: 1, back: 1_500 });
     world.injectOnce(on('c', 'create', 'x'), { kind: 'slow', there: 500, back: 1 });
     world.store.removeByHand('x');
     await time.advance(100);

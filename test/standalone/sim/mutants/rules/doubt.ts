@@ -69,21 +69,17 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
   'create-sent-again': {
-    rule: 'Only a GET is repeated automatically',
+    rule: 'The transport repeats only a GET',
     without: 'The second CREATE gets a definite response, but the first one may still arrive.',
     file: 'src/primitives/lock/writes.ts',
-    find: 'const outcome = await api.create(',
+    find: 'api.create(lease, limits)',
     replace: `
-      const createTwice = async (lock) => {
-        const first = await api.create(lock);
-        return first.kind === 'unknown' ? api.create(lock) : first;
-      };
-      const outcome = await createTwice(
+      api.create(lease, limits).then((first) => (first.kind === 'unknown' ? api.create(lease, limits) : first))
     `,
     shownBy: { scenario: 'doubt', seeds: [61, 160] },
   },
   'write-sent-twice': {
-    rule: 'Only a GET is repeated automatically',
+    rule: 'The transport repeats only a GET',
     without:
       'The connection breaks, and the client resends the CREATE. Its rejection hides that the first CREATE was stored.',
     file: 'src/kube/transport/transport.ts',

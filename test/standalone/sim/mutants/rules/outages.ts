@@ -3,6 +3,7 @@ import type { Rules } from '../mutant.ts';
 const shownBy = { test: 'test/standalone/virtual/busy-outage.test.ts' };
 const BREAKER = 'src/kube/transport/circuit-breaker.ts';
 const MONITOR = 'src/kube/transport/connection-monitor.ts';
+const HEDGE = 'src/primitives/lock/hedged-write.ts';
 
 export const outages: Rules = {
   'open-circuit-sends': {
@@ -44,6 +45,30 @@ export const outages: Rules = {
     file: MONITOR,
     find: 'if (!request.isRetriedByCaller) abort.abort();',
     replace: '',
+    shownBy,
+  },
+  'entry-is-not-hedged': {
+    rule: 'is sent again after 2 s',
+    without: 'A lost CREATE or join delays its caller by half of the TTL.',
+    file: HEDGE,
+    find: 'if (context.api.outage()) return;',
+    replace: 'return;',
+    shownBy,
+  },
+  'hedge-leaves-no-doubt': {
+    rule: 'Either request may take effect late',
+    without: 'A duplicate CREATE arrives after the release, and blocks the lock.',
+    file: HEDGE,
+    find: 'if (!this.#hedge) return false;',
+    replace: 'return false;',
+    shownBy,
+  },
+  'lost-write-outlasts-call': {
+    rule: 'cancels it 2 s after nobody waits for it',
+    without: 'Lost requests occupy the connection pool long after their callers have given up.',
+    file: HEDGE,
+    find: 'this.#first.abort()',
+    replace: 'undefined',
     shownBy,
   },
   'slow-is-dead': {
