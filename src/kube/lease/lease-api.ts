@@ -78,6 +78,8 @@ export interface LeaseApi {
   readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   /** Returns the cause while the API server is known not to respond. */
   outage(): Unknown | undefined;
+  /** See {@link Requests.expectEvents}. */
+  expectEvents(): (() => void) | undefined;
   readonly quotaLag: QuotaLag;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
@@ -136,6 +138,7 @@ export function leaseApi(
     namespace,
     recentErrors: new Map(),
     outage: () => requests.outage?.(),
+    expectEvents: () => requests.expectEvents?.(),
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),

@@ -33,6 +33,7 @@ export class CircuitBreaker implements Requests {
   readonly #probePath: string;
   /** Each function ends the wait of one request. */
   readonly #waiting = new Set<() => void>();
+  #eventWaiters = 0;
   #hasWriteFailed = false;
   #hasWatchFailed = false;
   /** Whether a call has failed since the last response. Renewals do not count. */
@@ -61,6 +62,13 @@ export class CircuitBreaker implements Requests {
   /** Returns the cause while the circuit is open for reads (`GET`), or by default for all requests. */
   outage(method?: KubeRequest['method']): Unknown | undefined {
     return method === 'GET' || this.#hasWriteFailed ? this.#probeFailure : undefined;
+  }
+
+  expectEvents(): () => void {
+    this.#eventWaiters += 1;
+    return () => {
+      this.#eventWaiters -= 1;
+    };
   }
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
@@ -168,8 +176,9 @@ export class CircuitBreaker implements Requests {
       if (signal.aborted) break;
       // If the first probe was lost, calls would fail on a closed circuit until that probe times out.
       const isUndecided = this.#hasCallFailed && !this.#probeFailure;
+      const hasWaiters = this.#waiting.size > 0 || this.#eventWaiters > 0;
       // A process that only renews sends no further probes: they would compete with its renewals after the outage.
-      if (isUndecided || this.#waiting.size > 0 || this.#monitor.hasOverdueCalls)
+      if (isUndecided || hasWaiters || this.#monitor.hasOverdueCalls)
         void this.#probe(probing, true);
       else if (!first.isInFlight) probing.abort();
     }

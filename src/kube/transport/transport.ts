@@ -44,6 +44,11 @@ export interface Requests {
   ): Promise<Outcome<WatchStream>>;
   /** Returns the cause while the API server is known not to respond. */
   outage?(): Unknown | undefined;
+  /**
+   * Declares that a call waits for a watch event, until the returned function is called. An outage may leave that watch
+   * dead, so the client then probes for the end of the outage.
+   */
+  expectEvents?(): () => void;
   /** Closes the connections that later requests and watches would reuse. */
   dropConnections?(): void;
   close(): void;

@@ -150,11 +150,12 @@ class Acquisition {
    * valid before it uses the grant.
    */
   async run(): Promise<Grant | undefined> {
-    const { view } = this.#target;
+    const { context, view } = this.#target;
     const { session } = this.#attempt;
     const signal = this.#signal;
     const wake = this.#wakeup.wake;
     const unsubscribe = view.subscribe(wake);
+    const stopExpecting = context.api.expectEvents();
     session.signal.addEventListener('abort', wake);
     signal.addEventListener('abort', wake);
     // A signal that has already aborted fires no event.
@@ -173,6 +174,7 @@ class Acquisition {
       throw error;
     } finally {
       unsubscribe();
+      stopExpecting?.();
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
       this.#monitor.stop();

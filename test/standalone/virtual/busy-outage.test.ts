@@ -342,6 +342,21 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.timed(next)).took).toBeLessThan(3_000);
   });
 
+  it.each([50, 52, 54, 56, 58, 60])(
+    'a waiter replaces its dead watch within 3 s after an outage of %i s',
+    async (seconds) => {
+      const { world, time, b, held } = await start();
+      const next = b.acquire('long');
+      await time.advance(2_000);
+      for (const watch of b.requests.watches) watch.silence();
+      const heal = world.injectEach(on('b'), { kind: 'lose-request' });
+      await time.advance(seconds * 1_000);
+      heal();
+      void held.release();
+      expect((await world.timed(next)).took).toBeLessThan(3_000);
+    },
+  );
+
   it('a read on a dead connection is repeated within 3 s', async () => {
     const { world, a } = await start();
     const heal = world.injectEach((request) => request.process === 'a' && !request.isHedge, {

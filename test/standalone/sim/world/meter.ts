@@ -42,6 +42,7 @@ export class DemandMeter {
       request: (request) => counted(requests.request(request)),
       openWatch: (...how) => counted(requests.openWatch(...how)),
       outage: () => requests.outage?.(),
+      expectEvents: () => requests.expectEvents?.() ?? (() => undefined),
       close: () => requests.close(),
     };
   }

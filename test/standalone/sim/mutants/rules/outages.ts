@@ -71,6 +71,14 @@ export const outages: Rules = {
     replace: 'undefined',
     shownBy,
   },
+  'waiter-does-not-probe': {
+    rule: 'While requests or callers of a lock wait',
+    without: 'After an outage, a waiter with a dead watch misses its grant until it next renews.',
+    file: BREAKER,
+    find: ' || this.#eventWaiters > 0',
+    replace: '',
+    shownBy,
+  },
   'slow-is-dead': {
     rule: 'three times the latency of the slowest renewal',
     without: 'All clients of an overloaded API server reopen their watches again and again.',
