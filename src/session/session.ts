@@ -1,4 +1,5 @@
 import { unlessAborted } from '../util/abort.ts';
+import type { Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
 import { attemptId } from '../protocol/entry.ts';
 import type { Observer } from '../util/events.ts';
@@ -150,6 +151,8 @@ export class Session {
   /** Extra annotations that each renewal writes to the session's Lease. */
   readonly #published = new Map<string, string>();
   readonly #whenRenewed: (() => void)[] = [];
+  readonly #clock: Clock;
+  #polledAt = -Infinity;
 
   constructor(
     deps: Deps & { api: LeaseApi; announcer: Announcer; renewEvery?: number | undefined },
@@ -162,6 +165,7 @@ export class Session {
     this.uid = lease.metadata.uid ?? '';
     this.ttl = lease.spec?.leaseDurationSeconds ?? 0;
     this.principal = lease.metadata.annotations?.[HOLDER_PRINCIPAL_ANNOTATION];
+    this.#clock = deps.clock;
     this.#observe = deps.observe;
     this.#announcer = deps.announcer;
     const holder = lease.spec?.holderIdentity ?? '';
@@ -343,6 +347,16 @@ export class Session {
   /** Renews immediately, to find out whether the session was revoked or deleted. */
   checkNow(): void {
     this.#keepAlive.renewNow();
+  }
+
+  /** Whether a renewal has succeeded that was sent after `moment`. If not, starts one, which concurrent polls share. */
+  pollRenewalSince(moment: number): boolean {
+    if (this.#keepAlive.expiresAt - this.ttl * 1_000 >= moment) return true;
+    if (this.#polledAt < moment) {
+      this.#polledAt = this.#clock.now();
+      this.#keepAlive.renewNow();
+    }
+    return false;
   }
 
   end(): Promise<void> {

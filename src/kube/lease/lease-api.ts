@@ -40,7 +40,7 @@ export const WRITE_TIMEOUT_MS = requestTimeout(DEFAULT_TTL_SECONDS * 1_000);
 
 export interface RequestLimits extends Pick<
   KubeRequest,
-  'deadline' | 'signal' | 'queueSignal' | 'lane' | 'isHedge' | 'isRetriedByCaller'
+  'deadline' | 'signal' | 'queueSignal' | 'lane' | 'isHedge' | 'isRetriedByCaller' | 'onSent'
 > {
   /**
    * The manager to record in `managedFields`. A process that writes another process's Lease uses a separate field

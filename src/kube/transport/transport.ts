@@ -22,6 +22,8 @@ export interface KubeRequest {
   readonly signal?: AbortSignal | undefined;
   /** Unlike `signal`, this cancels the request only while it waits to be sent, so the outcome stays known. */
   readonly queueSignal?: AbortSignal | undefined;
+  /** Called whenever the request has left the queues of this process. */
+  readonly onSent?: () => void;
   readonly lane?: Lane;
   /** Whether an earlier request for the same purpose has no response yet. This one then opens a new connection. */
   readonly isHedge?: boolean;
@@ -216,6 +218,7 @@ export class Transport implements Requests {
       // Creating the request can throw, for example if OpenSSL cannot parse the certificate.
       return notSent(asError(error));
     }
+    request.onSent?.();
     const cancelTimer = this.#clock.schedule(left, () => {
       cancel(new Error('no response before the deadline'));
       this.#sockets.dropIdle(lane);

@@ -13,12 +13,13 @@ import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { MAX_REJECTIONS, planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { HEDGE_AFTER_MS, overdueMs } from './hedged-write.ts';
 import type { Rejoin } from './rejoin.ts';
 import { handOver, hasEntry, removeEntries, writeSettlement } from './writes.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
+/** A release without a response is hedged once after this time, because it may have been lost as an outage ended. */
+const HEDGE_AFTER_MS = 2_000;
 
 interface ReleaseOptions {
   /** If given, the release is retried at a low rate until this signal aborts, even though the session is lost. */
@@ -197,21 +198,21 @@ async function writeRelease(
  */
 async function untilReleased(
   { context, view }: LockTarget,
-  attempt: Attempt,
+  { id, session }: Attempt,
   { version }: LockRecord,
   backoff: ReleaseBackoff,
   response: Promise<Outcome<unknown>>,
 ): Promise<Outcome<unknown>> {
   const { clock } = context.deps;
   const { promise, resolve, reject } = Promise.withResolvers<Outcome<unknown>>();
-  const cancel = clock.schedule(overdueMs(attempt, backoff.timeoutMs), () => {
+  const cancel = clock.schedule(Math.max(backoff.timeoutMs, 2 * session.latencyMs), () => {
     backoff.timeoutMs = WRITE_TIMEOUT_MS;
     resolve(noResponse(new Error('the release is overdue')));
   });
   response.then(resolve, reject);
   return unlessObserved(view, clock, promise, () => {
     const state = view.state();
-    return state && view.version >= version && !hasEntry(state.lease, attempt.id)
+    return state && view.version >= version && !hasEntry(state.lease, id)
       ? observedAs('absent')
       : undefined;
   }).finally(cancel);

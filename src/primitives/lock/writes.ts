@@ -11,13 +11,14 @@ import {
   type LockRecord,
 } from '../../protocol/record.ts';
 import { lockSpec, settle, type RecordChange, type RecordUpdate } from '../../protocol/settle.ts';
-import { noResponse, type Failure, type LeaseOutcome, type Outcome } from '../../kube/outcome.ts';
+import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
+import type { RequestLimits } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
 import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
 import { grantedVersion } from './attempt-position.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import { HedgedWrite } from './hedged-write.ts';
+import { unlessLost } from './unless-lost.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface CreateFailure {
@@ -29,11 +30,11 @@ export interface CreateFailure {
   readonly changes: number;
 }
 
-/** @param signal - aborts when the caller gives up */
+/** @param queueSignal - cancels the request while it is unsent */
 export function create(
   target: LockTarget,
   attempt: Attempt,
-  signal?: AbortSignal,
+  queueSignal?: AbortSignal,
 ): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
   const { api, deps } = context;
@@ -44,31 +45,47 @@ export function create(
     metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
     spec: lockSpec(attempt.session.name, now),
   };
-  const write = new HedgedWrite(context, attempt, signal, (limits) => api.create(lease, limits));
-  const response = write.response.then((outcome): Grant | CreateFailure => {
-    if (outcome.kind !== 'done') return { failure: outcome, changes };
-    view.wrote(outcome.body, changes);
-    return { attempt, version: versionOf(outcome.body), how: 'created' };
+  return addEntry<Grant | CreateFailure>(target, attempt, queueSignal, {
+    request: 'create',
+    send: (limits) => api.create(lease, limits),
+    onResponse: (outcome) => {
+      if (outcome.kind !== 'done') return { failure: outcome, changes };
+      view.wrote(outcome.body, changes);
+      return { attempt, version: versionOf(outcome.body), how: 'created' };
+    },
+    observed: () => {
+      const version = grantedVersion(view, attempt);
+      return version === undefined ? undefined : { attempt, version, how: 'created' };
+    },
   });
-  return unlessObserved(view, deps.clock, response, () => {
-    const version = grantedVersion(view, attempt);
-    return version === undefined ? undefined : { attempt, version, how: 'created' as const };
-  }).finally(() => endWrite(target, attempt, 'create', write));
 }
 
-async function endWrite(
+interface EntryWrite<T> {
+  readonly request: 'create' | 'join';
+  readonly send: (limits: RequestLimits) => Promise<LeaseOutcome>;
+  readonly onResponse: (outcome: LeaseOutcome) => T;
+  /** Returns the result, if the cached Lease shows it. */
+  readonly observed: () => T | undefined;
+}
+
+/** Sends a write that adds the attempt's entry. A lost one is repeated only once, because it may have been slow. */
+function addEntry<T>(
   target: LockTarget,
   attempt: Attempt,
-  request: string,
-  write: HedgedWrite,
-): Promise<void> {
-  if (!(await write.end())) return;
-  markIfInDoubt(
-    target,
-    attempt,
-    request,
-    noResponse('the request was overdue, and was sent again'),
-  );
+  queueSignal: AbortSignal | undefined,
+  { request, send, onResponse, observed }: EntryWrite<T>,
+): Promise<T> {
+  const { clock } = target.context.deps;
+  let isAwaited = true;
+  const first = unlessLost(attempt.session, clock, (limits) => send({ ...limits, queueSignal }));
+  const response = first.then(({ outcome, isLost }) => {
+    if (!isLost || outcome.kind !== 'unknown' || !isAwaited || queueSignal?.aborted) return outcome;
+    markIfInDoubt(target, attempt, request, { ...outcome, error: 'the request seems lost' });
+    return send({ queueSignal });
+  });
+  return unlessObserved(target.view, clock, response.then(onResponse), observed).finally(() => {
+    isAwaited = false;
+  });
 }
 
 /** The fields of an attempt's entry that are the same for a holder and a waiter. */
@@ -107,19 +124,21 @@ export function join(
   attempt: Attempt,
   { uid, queue }: LockRecord,
   seen: bigint,
-  signal?: AbortSignal,
+  queueSignal?: AbortSignal,
 ): Promise<LeaseOutcome> {
   const { context, name, view } = target;
   const patch = {
     metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
   };
-  const write = new HedgedWrite(context, attempt, signal, (limits) =>
-    context.api.patch(name.lease, patch, limits),
-  );
-  return unlessObserved(view, context.deps.clock, write.response, () => {
-    const lease = view.state()?.lease;
-    return lease && hasEntry(lease, attempt.id) ? observedAs(lease) : undefined;
-  }).finally(() => endWrite(target, attempt, 'join', write));
+  return addEntry(target, attempt, queueSignal, {
+    request: 'join',
+    send: (limits) => context.api.patch(name.lease, patch, limits),
+    onResponse: (outcome) => outcome,
+    observed: () => {
+      const lease = view.state()?.lease;
+      return lease && hasEntry(lease, attempt.id) ? observedAs(lease) : undefined;
+    },
+  });
 }
 
 /**

@@ -5,6 +5,7 @@ import { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { isCollected } from '../../../harness/util/collected.ts';
 import { connectTo } from '../../../src/client/connect.ts';
 import type { Leasehold } from '../../../src/index.ts';
+import { MAX_SOCKETS } from '../../../src/kube/transport/sockets.ts';
 import { Transport } from '../../../src/kube/transport/transport.ts';
 import { clusterOf } from '../../../src/testing/connect-to-server.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
@@ -78,6 +79,19 @@ it.for(['strand', 'cut'] as const)(
     await expect.poll(() => isCollected(store)).toBe(true);
   },
 );
+
+it('a request counts as sent only once it has a connection of the pool', async () => {
+  const { transport } = await behindProxy();
+  let sent = 0;
+  const onSent = (): void => void (sent += 1);
+  const outcomes = Array.from({ length: 3 * MAX_SOCKETS.requests }, () =>
+    transport.request({ method: 'GET', path: '/version', deadline: 60_000, onSent }),
+  );
+  await Promise.race(outcomes);
+  expect(sent).toBeLessThan(outcomes.length);
+  await Promise.all(outcomes);
+  expect(sent).toBe(outcomes.length);
+});
 
 it('after dropping its connections, a transport uses no dead one for requests or HTTP/2 watches', async () => {
   const { proxy, transport } = await behindProxy();

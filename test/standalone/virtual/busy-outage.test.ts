@@ -243,7 +243,7 @@ describe('with a TTL of 5 minutes', () => {
       heal();
       const { value, took } = await world.timed<{ valid: boolean } | undefined>(acquired);
       expect(value?.valid).toBe(true);
-      expect(took).toBeLessThan(2_100);
+      expect(took).toBeLessThan(2_500);
     },
   );
 
@@ -258,37 +258,41 @@ describe('with a TTL of 5 minutes', () => {
     expect(b.eventsOf('waiting')).toHaveLength(1);
   });
 
-  it.each([
-    ['the first request', [10_000, 1]],
-    ['the hedge', [3_000, 8_000]],
-  ])('a CREATE does not block the lock if %s arrives after the release', async (_, delays) => {
+  it('a CREATE that seemed lost does not block the lock if it arrives after the release', async () => {
     const { world, time, a, b } = await start();
-    world.inject((request) =>
-      on('a', 'create', 'x')(request)
-        ? { kind: 'slow', there: delays.shift() ?? 1, back: 1 }
-        : undefined,
-    );
-    const held = await time.settled(a.acquire('x'));
-    await time.settled(held.release());
+    world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 8_000, back: 1 });
+    await world.acquireAndRelease(a.acquire('x'));
     await time.advance(10_000);
     expect(world.store.peek('x')).toBeDefined();
     expect((await world.timed(b.acquire('x'))).took).toBeLessThan(3_000);
   });
 
-  it('a hedge that gets a 429 neither fails a slow try nor puts it in doubt', async () => {
+  it('a CREATE whose effect was observed is not repeated after the release', async () => {
     const { world, time, a } = await start();
-    const faults: Fault[] = [
-      { kind: 'slow', there: 4_000, back: 1 },
-      { kind: 'refuse', status: 429, retryAfter: 1_000 },
-    ];
-    world.inject((request) => (on('a', 'create', 'x')(request) ? faults.shift() : undefined));
-    expect((await time.settled(a.lock('x').tryAcquire()))?.valid).toBe(true);
-    expect(faults).toEqual([]);
-    expect(a.eventsOf('doubt')).toEqual([]);
+    world.injectOnce(on('a', 'create', 'x'), LOST);
+    await world.acquireAndRelease(a.acquire('x'));
+    await time.advance(10_000);
+    expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(1);
+  });
+
+  it.each([3_000, 20_000])(
+    'a CREATE is sent once if all writes suddenly take %i ms',
+    async (there) => {
+      const { world, time, a } = await start();
+      world.injectEach(({ verb }) => !READS.has(verb), { kind: 'slow', there, back: 1 });
+      await time.settled(a.acquire('x'), MINUTE);
+      expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(1);
+    },
+  );
+
+  it('a try succeeds if only CREATEs take 20 s', async () => {
+    const { world, time, a } = await start();
+    world.injectEach(on('a', 'create'), { kind: 'slow', there: 20_000, back: 1, isDropped: true });
+    expect((await time.settled(a.lock('x').tryAcquire(), 23_000))?.valid).toBe(true);
   });
 
   it.each(['lose-request', 'lose-answer'] as const)(
-    'no CREATE outlasts its call by over 2 s after %s',
+    'CREATEs do not stay pending after %s',
     async (kind) => {
       const { world, time, a } = await start();
       world.injectEach(on('a', 'create'), { kind });

@@ -44,6 +44,7 @@ export abstract class ProcessRequests implements Requests {
     const sent = this.sent(VERBS[method], this.nameOf(request), body as object);
     sent.isHedge = request.isHedge;
     sent.lane = request.lane;
+    request.onSent?.();
     return this.network.send(sent, { deadline, signal }, () => this.serve<T>(sent, request));
   }
 

@@ -3,7 +3,8 @@ import type { Rules } from '../mutant.ts';
 const shownBy = { test: 'test/standalone/virtual/busy-outage.test.ts' };
 const BREAKER = 'src/kube/transport/circuit-breaker.ts';
 const MONITOR = 'src/kube/transport/connection-monitor.ts';
-const HEDGE = 'src/primitives/lock/hedged-write.ts';
+const LOST = 'src/primitives/lock/unless-lost.ts';
+const WRITES = 'src/primitives/lock/writes.ts';
 
 export const outages: Rules = {
   'open-circuit-sends': {
@@ -47,28 +48,45 @@ export const outages: Rules = {
     replace: '',
     shownBy,
   },
-  'entry-is-not-hedged': {
-    rule: 'is sent again after 2 s',
-    without: 'A lost CREATE or join delays its caller by half of the TTL.',
-    file: HEDGE,
-    find: 'if (context.api.outage()) return;',
+  'release-is-not-hedged': {
+    rule: 'A release without an outcome is repeated after 2 s',
+    without: 'A release that is lost as an outage ends leaves the lock idle for 7.5 s.',
+    file: 'src/primitives/lock/release.ts',
+    find: 'timeoutMs = HEDGE_AFTER_MS',
+    replace: 'timeoutMs = WRITE_TIMEOUT_MS',
+    shownBy,
+  },
+  'lost-write-stays': {
+    rule: 'The client cancels a lost write',
+    without:
+      'A lost CREATE or join delays its caller, and keeps its connection, for half of the TTL.',
+    file: LOST,
+    find: 'lost.abort();',
     replace: 'return;',
     shownBy,
   },
-  'hedge-leaves-no-doubt': {
-    rule: 'Either request may take effect late',
-    without: 'A duplicate CREATE arrives after the release, and blocks the lock.',
-    file: HEDGE,
-    find: 'if (!this.#hedge) return false;',
-    replace: 'return false;',
+  'slow-write-is-lost': {
+    rule: 'if a later renewal has succeeded',
+    without: 'A slow API server gets each CREATE twice.',
+    file: LOST,
+    find: ' && session.pollRenewalSince(sentAt + HEAD_START_MS)',
+    replace: '',
     shownBy,
   },
-  'lost-write-outlasts-call': {
-    rule: 'cancels it 2 s after nobody waits for it',
-    without: 'Lost requests occupy the connection pool long after their callers have given up.',
-    file: HEDGE,
-    find: 'this.#first.abort()',
-    replace: 'undefined',
+  'lost-write-leaves-no-doubt': {
+    rule: 'The cancelled write may still take effect',
+    without: 'The first CREATE arrives after the release, and blocks the lock.',
+    file: WRITES,
+    find: "markIfInDoubt(target, attempt, request, { ...outcome, error: 'the request seems lost' });",
+    replace: '',
+    shownBy,
+  },
+  'observed-write-is-repeated': {
+    rule: 'if a caller still waits for its outcome',
+    without: 'A CREATE whose response was lost takes the lock again after the release.',
+    file: WRITES,
+    find: ' || !isAwaited',
+    replace: '',
     shownBy,
   },
   'waiter-does-not-probe': {
