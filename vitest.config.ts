@@ -22,7 +22,6 @@ const TIMING = 'test/**/*.timing.test.ts';
 /** These files take too long for `npm test`. */
 const SLOW = [
   'test/integration/any-server/{cli-lock-server-outside,cli-server-crash}.test.ts',
-  'test/integration/demo/run.test.ts',
   'test/integration/embedded/copies.test.ts',
   'test/integration/examples/{plays,run}.test.ts',
   'test/standalone/sim/replay.test.ts',

@@ -1,3 +1,4 @@
+/** The demo has real TTLs of 2 and 3 s. Without spare CPU its workers lose their sessions, and its faults never start. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
