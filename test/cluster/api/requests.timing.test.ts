@@ -1,3 +1,4 @@
+/** These counts need a quick API server: a write that takes over a second adds a read and a probe. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
