@@ -9,7 +9,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ inputs.full && 180 || 90 }}
+    timeout-minutes: ${{ inputs.full && 300 || 90 }}
     steps:
       - uses: actions/checkout@v5
         # The compatibility tests build released commits.
