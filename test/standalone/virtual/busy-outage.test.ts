@@ -361,13 +361,16 @@ describe('with a TTL of 5 minutes', () => {
     },
   );
 
-  it('a read on a dead connection is repeated within 3 s', async () => {
+  it.each<[string, (process: VirtualProcess) => Promise<unknown>]>([
+    ['CREATE', (process) => process.acquire('x')],
+    ['read', ({ shared }) => shared.counter('x').add(1)],
+  ])('a %s on a dead connection is repeated within 3 s', async (_, call) => {
     const { world, a } = await start();
     const heal = world.injectEach((request) => request.process === 'a' && !request.isHedge, {
       kind: 'lose-request',
     });
     Object.assign(a.requests, { dropConnections: heal });
-    expect((await world.timed(a.shared.counter('x').add(1))).took).toBeLessThan(3_000);
+    expect((await world.timed(call(a))).took).toBeLessThan(3_000);
   });
 
   it('writes of varying latency do not look like dead connections', async () => {
