@@ -47,6 +47,11 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  '351b9b4ef85a': {
+    version: '0.5.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;
