@@ -1,6 +1,8 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { assert, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { childrenOf } from '../../../harness/process/program.ts';
-import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
+import { openCluster } from '../../../src/kube/cluster.ts';
+import { leaseApi, MAX_TIMEOUT_MS } from '../../../src/kube/lease/lease-api.ts';
+import { BOTH_WAYS, isSince, VERSIONS, type Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 /** A TTL that is longer than any test, so that no test can pass just because a session expired. */
@@ -36,6 +38,22 @@ describe.for(BOTH_WAYS)(
           last: { leader: 'first', reason: 'resigned' },
         });
       }
+    });
+
+    it('the term after a Java leader is released without a holderIdentity if both versions know leasehold.dev/after-java', async () => {
+      const { transport, namespace } = await openCluster({ kubeconfig: cluster.kubeconfig });
+      onTestFinished(() => transport.close());
+      const api = leaseApi(transport, namespace, MAX_TIMEOUT_MS);
+      const released = { metadata: { name: 'mixed', namespace }, spec: { leaseTransitions: 1 } };
+      await api.create(released, { fieldManager: 'Kubernetes Java Client' });
+      const leader = await cluster.join(from, 'after-java', TTL_SECONDS);
+      await leader.call('lead', 'mixed', '');
+      await leader.kill();
+
+      await json(to, 'resign', 'mixed', '--force', '--yes');
+      const read = await api.get('mixed');
+      assert(read.kind === 'done');
+      expect(read.body.spec?.holderIdentity).toBe(isSince('351b9b4ef85a') ? undefined : '');
     });
 
     it('after a lock server crashes, its successor waits for the clients that are listed in the Lease', async () => {
