@@ -5,7 +5,7 @@ import { isError, isLeaseholdError } from '../../util/errors.ts';
 import { resultOf, type Ended } from '../../util/work-result.ts';
 import type { HeldAll } from '../../primitives/lock/held-all.ts';
 import type { LockAll } from '../../primitives/lock/lock-all.ts';
-import { enclosingHolds } from '../../primitives/lock/run-inside.ts';
+import { outsideOfHolds } from '../../primitives/lock/run-inside.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
 import { HeldResources, resourcesByLock, Lock } from './lock.ts';
 import { maxWaitMs, mergeSettings, type Settings } from './settings.ts';
@@ -182,7 +182,7 @@ export class Redlock extends EventEmitter {
     const timeout = maxWaitMs(mergeSettings(settings, this.settings));
     // Disable leasehold's check against acquiring a lock that the caller already holds. Redlock has no such check, so a
     // routine may start other work that waits for the same lock.
-    const held = await enclosingHolds.run(new Map(), () =>
+    const held = await outsideOfHolds(() =>
       timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
     );
     if (!held) throw lockedError(locks.names);

@@ -283,7 +283,7 @@ export class PartitionClient {
     if (!attempt.holds.delete(hold)) {
       // The lock was already lost. End its grace period early only if the `run()` callback has returned, because
       // nothing else proves that the work has stopped.
-      if (hold.isWorkOver) this.#gracePeriods.end(hold);
+      if (hold.work.isOver) this.#gracePeriods.end(hold);
       return;
     }
     const confirmed = await this.#leave(attempt);
@@ -299,7 +299,8 @@ export class PartitionClient {
     const isShared = await sharing;
     if (!isShared || !attempt.valid) return undefined;
     attempt.holds.delete(hold);
-    return attempt.createHold(this, { ...attempt.caller, since: this.clock.now() }, 'downgraded');
+    const reader = { ...attempt.caller, since: this.clock.now() };
+    return hold.onDowngraded(attempt.createHold(this, reader, 'downgraded'));
   }
 
   /**
@@ -345,8 +346,7 @@ export class PartitionClient {
   async close(reason: LeaseholdError): Promise<void> {
     this.#isClosing = true;
     this.rejectWaiters(reason);
-    // Wait one microtask first, because a `run()` callback may call `close()` synchronously. The callback's work is
-    // registered only after the callback returns.
+    // A listener of the event `acquired` may have called `close()`. Yield once, so that the grant completes first.
     await Promise.resolve();
     await this.#closeHolds(reason);
     // Close the held locks a second time. A running callback may have downgraded its lock in the meantime, and a
@@ -355,7 +355,7 @@ export class PartitionClient {
     // A lost lock is normally released after a delay (grace period). Skip the delay if no `run()` callback is using the
     // lock, because `close()` releases valid locks without a callback immediately too. Keep the delay if the lock is
     // held on behalf of another program, because that program may still be working.
-    this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
+    this.#gracePeriods.endWhere((hold) => !hold.work.isRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }
 

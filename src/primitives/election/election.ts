@@ -4,7 +4,7 @@ import { pause } from '../../util/clock.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { NAME_ANNOTATION } from '../../protocol/lease.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
-import { resultOf, type Ended } from '../../util/work-result.ts';
+import type { Ended } from '../../util/work-result.ts';
 import { TaskTracker } from '../../util/task-tracker.ts';
 import { Campaign, type WonLease } from './campaign.ts';
 import { LeaderObservation, listCandidates, observeLeader, type Leader } from './observe.ts';
@@ -208,9 +208,6 @@ export class Election {
         // The term may have ended before the work could start.
         if (term.isLeading()) await this.#lead(term, work);
         if (term.isLeading()) return;
-      } catch (error) {
-        if (term.isLeading()) throw error;
-        term.onTeardownError(error);
       } finally {
         signal?.removeEventListener('abort', stop);
         await term.resign();
@@ -219,17 +216,8 @@ export class Election {
     }
   }
 
-  async #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
-    const finished: PromiseWithResolvers<void> = Promise.withResolvers();
-    try {
-      await this.#leaderTasks.run(`election ${this.name}`, async () => {
-        // Register the work before starting it, because the work may call `resign()` immediately.
-        term.attachWork(finished.promise);
-        await resultOf(() => work(term));
-      });
-    } finally {
-      finished.resolve();
-    }
+  #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
+    return this.#leaderTasks.run(`election ${this.name}`, () => term.run(() => work(term)));
   }
 
   async #acquireDespiteRejections(options: StandOptions): Promise<Term> {

@@ -1,10 +1,11 @@
-import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../util/clock.ts';
 import type { ResignRequest } from '../../protocol/election-lease.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
+import { ownMembers } from '../../util/own-members.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
+import { WorkScope } from '../../util/work-scope.ts';
 import { versionOf, type Lease } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -67,6 +68,15 @@ export interface Leadership extends AsyncDisposable {
  * then `resign` is called. A term that was resigned or lost is never renewed again.
  */
 export class Term implements Leadership {
+  static readonly #ownMembers = ownMembers<Leadership>(this.prototype, [
+    'valid',
+    'validFor',
+    'signal',
+    'publish',
+    'resign',
+    'transfer',
+    Symbol.asyncDispose,
+  ]);
   readonly name: string;
   readonly identity: string;
   readonly fence: bigint;
@@ -76,12 +86,9 @@ export class Term implements Leadership {
   isReleasing = false;
   readonly #candidate: LocalCandidate;
   readonly #wonLease: Lease;
-  readonly #stop = new AbortController();
+  readonly #scope: WorkScope = new WorkScope(this);
   readonly #onEnd: () => void;
-  /** Resolves when the `work` callback that `Election.run()` started in this term has ended. Never rejects. */
-  #work: Promise<void> | undefined;
   #stopMonitor: StopMonitor | undefined;
-  #workContext: AsyncResource | undefined;
   #request: ResignRequest | undefined;
   /** Whether this is the last term, because the process will not campaign again. */
   #isLastTerm = false;
@@ -111,6 +118,7 @@ export class Term implements Leadership {
         this.#end('LOST', `leadership of election ${this.name} was lost: ${detail}; stop the work`);
       },
     });
+    Term.#ownMembers(this);
   }
 
   start(): void {
@@ -136,7 +144,7 @@ export class Term implements Leadership {
   }
 
   get signal(): AbortSignal {
-    return this.#stop.signal;
+    return this.#scope.signal;
   }
 
   resign(): Promise<void> {
@@ -158,32 +166,33 @@ export class Term implements Leadership {
     return this.resign();
   }
 
-  /** Registers the work that runs under this term. A graceful resignation waits for it. */
-  attachWork(work: Promise<void>): void {
-    this.#work = work;
+  /**
+   * Runs the callback of `Election.run()`. A graceful resignation waits for it.
+   *
+   * @throws what the callback throws while it leads. A later error is only reported.
+   */
+  async run(work: () => unknown): Promise<void> {
     const { deps } = this.#candidate.context;
     const monitor = new StopMonitor(deps, { kind: 'election', name: this.name }, this);
     this.#stopMonitor = monitor;
-    void work.then(() => monitor.onWorkEnded());
-    // Capture the work's async context, and run abort listeners in that context. If a listener calls `resign()` or
-    // `close()`, the call then counts as part of the work. Such a call does not wait for the work, which avoids a
-    // deadlock.
-    this.#workContext = new AsyncResource('leasehold');
-  }
-
-  /** Reports an error that the work has thrown after it was told to stop. */
-  onTeardownError(error: unknown): void {
-    this.#stopMonitor?.onError(error, this.signal);
+    try {
+      await this.#scope.run(work);
+    } catch (error) {
+      if (this.#scope.hasFailed) throw error;
+      monitor.onError(error, this.signal);
+    } finally {
+      monitor.onWorkEnded();
+    }
   }
 
   /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
   async stepDown(transferTo = this.#request?.transferTo): Promise<void> {
-    if (!this.#work || !this.valid) {
+    if (!this.#scope.hasStarted || !this.valid) {
       await this.#resign(transferTo);
       return;
     }
     this.#requestStop({ transferTo });
-    await this.#work;
+    await this.#scope.ended();
     await this.resign();
   }
 
@@ -197,9 +206,10 @@ export class Term implements Leadership {
       'ABORTED',
       `leadership of election ${this.name} is about to be resigned; stop the work`,
     );
-    await this.#work;
+    await this.#scope.ended();
     // Only `run()` knows that the work of a lost term has ended.
-    if (this.#work && this.#clock.now() < this.#awaitedUntil) await this.#writeEndNotice();
+    if (this.#scope.hasStarted && this.#clock.now() < this.#awaitedUntil)
+      await this.#writeEndNotice();
   }
 
   /**
@@ -230,12 +240,7 @@ export class Term implements Leadership {
 
   /** Emits an event in the async context of the work, if there is any work. */
   #emit(event: LeaseholdEvent): void {
-    this.#inWorkContext(() => this.#candidate.context.deps.observe(event));
-  }
-
-  #inWorkContext(task: () => void): void {
-    if (this.#workContext) this.#workContext.runInAsyncScope(task);
-    else task();
+    this.#scope.inContext(() => this.#candidate.context.deps.observe(event));
   }
 
   /**
@@ -258,13 +263,11 @@ export class Term implements Leadership {
   #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
     if (this.signal.aborted) return;
     if (code === 'ABORTED') this.#stopMonitor?.onStopRequested();
-    this.#inWorkContext(() => this.#stop.abort(new LeaseholdError(code, message)));
+    this.#scope.abort(new LeaseholdError(code, message));
   }
 
   #end(code: 'LOST' | 'ABORTED', message: string): void {
     this.#abortWork(code, message);
-    // The election keeps a reference to its last term, so drop the async context to free memory.
-    this.#workContext = undefined;
     this.#cancelGrace?.();
     this.lease.rejectPublications(this.#notPublished(code));
     this.#onEnd();

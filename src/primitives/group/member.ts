@@ -2,6 +2,7 @@ import type { Entry } from '../../protocol/entry.ts';
 import { isMember, metadataOf, type Metadata } from '../../protocol/metadata.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import type { Observer } from '../../util/events.ts';
+import { ownMembers } from '../../util/own-members.ts';
 import type { Grant, LockTarget } from '../lock/context.ts';
 import { Hold } from '../lock/held.ts';
 import { HolderEntry } from '../lock/holder-entry.ts';
@@ -85,6 +86,14 @@ export interface Membership extends AsyncDisposable {
 
 /** Implements a membership: each member holds the group's lock in shared mode. */
 export class GroupMembership implements Membership {
+  static readonly #ownMembers = ownMembers<Membership>(this.prototype, [
+    'id',
+    'valid',
+    'signal',
+    'withdraw',
+    'leave',
+    Symbol.asyncDispose,
+  ]);
   readonly group: string;
   readonly metadata: Metadata;
   readonly #hold: Hold<HolderEntry>;
@@ -106,6 +115,7 @@ export class GroupMembership implements Membership {
     );
     this.#hold = new Hold(entry, { release: () => this.#leave() });
     entry.holds.set(this.#hold, grant.attempt.data);
+    GroupMembership.#ownMembers(this);
     this.#neighbors = new NeighborMonitor(target, this.id);
     this.#observe({ type: 'member-joined', group: this.group, member: this.id });
   }

@@ -180,7 +180,7 @@ export class Cohort implements Granter {
     // may request the lock again immediately.
     const { isOpen } = entry;
     if (!entry.holds.delete(hold)) {
-      if (hold.isWorkOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
+      if (hold.work.isOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
       return;
     }
     const next = isOpen && this.#mayJoin(entry) ? this.#waiters.take() : undefined;
@@ -197,10 +197,14 @@ export class Cohort implements Granter {
     const reader = currentCaller(this.target.context.deps, entry.holds.get(hold));
     try {
       const isShared = await this.#track(entry.downgrade());
-      return isShared ? entry.createHold(this, reader, 'downgraded', hold) : undefined;
+      if (!isShared) return undefined;
+      return hold.onDowngraded(entry.createHold(this, reader, 'downgraded', hold));
     } finally {
       // If the downgrade was rejected, the exclusive hold still exists and must be released.
-      if (entry.holds.delete(hold)) await this.#releaseHold(entry, hold);
+      if (entry.holds.delete(hold)) {
+        hold.onDowngradeFailed();
+        await this.#releaseHold(entry, hold);
+      }
       this.#dispatch();
     }
   }
@@ -210,8 +214,7 @@ export class Cohort implements Granter {
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
     this.#acquiring?.cancellation.abort();
-    // The application's callback may call `close()` synchronously, before `run()` has registered that callback as
-    // running work. Yield once, so that `run()` can register the callback.
+    // A listener of the event `acquired` may have called `close()`. Yield once, so that the grant completes first.
     await Promise.resolve();
     // Loop, because an operation in flight may still acquire the lock, which must then be released too.
     while (this.#entries.size + this.#pending.size > 0) {

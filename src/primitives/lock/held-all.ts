@@ -1,5 +1,6 @@
 import { linked } from '../../util/abort.ts';
-import type { Held } from './held.ts';
+import { ownMembers } from '../../util/own-members.ts';
+import { HELD_MEMBERS, type Held } from './held.ts';
 
 /** Several locks that this process holds together, until the process releases them or any of the locks is lost. */
 export interface HeldAll<N extends string = string> extends AsyncDisposable {
@@ -12,7 +13,7 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
   readonly valid: boolean;
   /** Milliseconds until one of the locks is lost if no further renewal succeeds. 0 if one is already lost. */
   readonly validFor: number;
-  /** Aborts when one of the locks is lost or the client closes: see {@link Held.signal}. */
+  /** Aborts when the work has to stop, such as when one of the locks is lost: see {@link Held.signal}. */
   readonly signal: AbortSignal;
   /** Aborts when somebody asks this process to release any of the locks: see {@link Held.releaseRequested}. */
   readonly releaseRequested: AbortSignal;
@@ -21,6 +22,7 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
 }
 
 export class HoldAll<N extends string> implements HeldAll<N> {
+  static readonly #ownMembers = ownMembers<HeldAll<never>>(this.prototype, HELD_MEMBERS);
   readonly fences: Readonly<Record<N, bigint>>;
   /** The held locks, in the order in which they were acquired. */
   readonly holds: readonly Held[];
@@ -34,6 +36,7 @@ export class HoldAll<N extends string> implements HeldAll<N> {
     const fences = Object.create(null) as Record<N, bigint>;
     for (const [name, { fence }] of byName) fences[name] = fence;
     this.fences = Object.freeze(fences);
+    HoldAll.#ownMembers(this);
   }
 
   get valid(): boolean {

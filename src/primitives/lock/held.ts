@@ -1,18 +1,22 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
-import { StopMonitor } from '../../util/stop-monitor.ts';
-import { registerHold } from '../../util/task-tracker.ts';
+import { ownMembers } from '../../util/own-members.ts';
 import type { Attempt } from './context.ts';
+import { HoldWork } from './hold-work.ts';
 import type { ProcessHold } from './process-hold.ts';
 
 const NOT_A_WRITE = 'only a held write lock can be downgraded: pass the result of write.acquire()';
 
-/**
- * A placeholder for the promise of the application's work. It is used for locks from `acquire()`, because only `run()`
- * knows when the work ends.
- */
-const UNKNOWN_WORK: Promise<unknown> = Promise.resolve();
+/** The getters and methods of {@link Held}. */
+export const HELD_MEMBERS = [
+  'valid',
+  'validFor',
+  'signal',
+  'releaseRequested',
+  'release',
+  Symbol.asyncDispose,
+] as const;
 
 /** A lock that this process holds, until it is released or lost. */
 export interface Held extends AsyncDisposable {
@@ -28,8 +32,8 @@ export interface Held extends AsyncDisposable {
   readonly validFor: number;
   /**
    * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST` if the lock was lost, `EXPIRED`
-   * after `atMost`, or `CLOSED` if the client closes. After `CLOSED`, the lock stays held until the work inside `run`
-   * has ended.
+   * after `atMost`, `ABORTED` if the callback of `run` has thrown, or `CLOSED` if the client closes. After `CLOSED`,
+   * the lock stays held until the work inside `run` has ended.
    */
   readonly signal: AbortSignal;
   /**
@@ -39,7 +43,8 @@ export interface Held extends AsyncDisposable {
   readonly releaseRequested: AbortSignal;
   /**
    * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or permanently
-   * rejected the write, or when the session has ended. Never rejects. A second call does nothing.
+   * rejected the write, or when the session has ended. Never rejects. A second call does nothing. While a reentrant
+   * `run` still uses the lock, the call resolves at once, and that `run` releases the lock when it ends.
    */
   release(): Promise<void>;
 }
@@ -68,6 +73,7 @@ export interface HoldOwner<S extends ProcessHold> {
  * `Hold`. The abort signals are created lazily, because most callers never read them.
  */
 export class Hold<S extends ProcessHold = ProcessHold> implements Held {
+  static readonly #ownMembers = ownMembers<Held>(this.prototype, HELD_MEMBERS);
   readonly name: string;
   readonly fence: bigint;
   readonly acquiredAt: number;
@@ -76,24 +82,17 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
    * keep working until then, even if the lock is lost earlier. Measured on the clock of this process.
    */
   promisedUntil = -Infinity;
-  /** Created only when running work has to stop. A shard sets its own, so that reports name the shard. */
-  stopMonitor: StopMonitor | undefined;
   readonly #entry: S;
   readonly #owner: HoldOwner<S>;
   readonly #isExclusive: boolean;
-  #state: 'held' | 'released' | 'lost' = 'held';
-  #loss: LeaseholdError | undefined;
+  #state: 'held' | 'downgrading' | 'released' | 'lost' = 'held';
+  #isReleasedByCaller = false;
   /** When the hold expires because of `atMost`, on the clock of this process. */
   #expiresAt = Infinity;
   #cancelExpiry: () => void = () => undefined;
-  #controller: AbortController | undefined;
   #request: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
-  #work = UNKNOWN_WORK;
-  #workState: 'unknown' | 'running' | 'over' = 'unknown';
-  #leaveWork: () => void = () => undefined;
-  /** The async context of the work that runs under this hold. */
-  #workContext: AsyncResource | undefined;
+  #work: HoldWork = new HoldWork(this);
 
   constructor(entry: S, owner: HoldOwner<S>) {
     this.name = entry.name;
@@ -102,6 +101,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#entry = entry;
     this.#owner = owner;
     this.#isExclusive = entry.mode === 'exclusive';
+    Hold.#ownMembers(this);
   }
 
   get entry(): S {
@@ -113,21 +113,37 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#entry.server;
   }
 
-  get valid(): boolean {
+  get work(): HoldWork {
+    return this.#work;
+  }
+
+  get isReleasedByCaller(): boolean {
+    return this.#isReleasedByCaller;
+  }
+
+  /** Like {@link valid}, but stays true after `release()` while a reentrant `run()` keeps the lock. */
+  get isHeld(): boolean {
     // Check the expiry here too, because its timer may fire late.
     if (this.#now >= this.#expiresAt) this.#expire();
-    return this.#state === 'held' && this.#entry.valid && this.#isHeld();
+    return this.#state === 'held' && this.#entry.valid && this.#isStillHeld();
+  }
+
+  /** Milliseconds for which {@link isHeld} stays true without a renewal. */
+  get heldFor(): number {
+    const until = Math.min(this.#entry.validUntil, this.#expiresAt);
+    return this.isHeld ? Math.max(0, until - this.#now) : 0;
+  }
+
+  get valid(): boolean {
+    return !this.#isReleasedByCaller && this.isHeld;
   }
 
   get validFor(): number {
-    const until = Math.min(this.#entry.validUntil, this.#expiresAt);
-    return this.valid ? Math.max(0, until - this.#now) : 0;
+    return this.#isReleasedByCaller ? 0 : this.heldFor;
   }
 
   get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    if (this.#loss) this.#controller.abort(this.#loss);
-    return this.#controller.signal;
+    return this.#work.scope.signal;
   }
 
   get releaseRequested(): AbortSignal {
@@ -150,20 +166,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   get loss(): LeaseholdError | undefined {
-    return this.#loss;
-  }
-
-  /**
-   * Whether the `work` callback of `run()` has ended. Always false for a lock from `acquire()`, because the application
-   * may keep working after it releases that lock.
-   */
-  get isWorkOver(): boolean {
-    return this.#workState === 'over';
-  }
-
-  /** Whether the `work` callback of `run()` is still running. Always false for a lock from `acquire()`. */
-  get isWorkRunning(): boolean {
-    return this.#workState === 'running';
+    return this.#work.loss;
   }
 
   /**
@@ -184,9 +187,12 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   release(): Promise<void> {
-    if (this.#state === 'held') this.#end('released');
-    // Drop the async context to avoid a memory leak: the context may reference the contexts of earlier `run()` calls.
-    this.#workContext = undefined;
+    this.#isReleasedByCaller = true;
+    if (this.#work.hasNestedRuns) return Promise.resolve();
+    if (this.#state === 'held') {
+      this.#end('released');
+      this.#work.endNested('released');
+    }
     this.#releasing ??= this.#owner.release(this);
     return this.#releasing;
   }
@@ -203,42 +209,32 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     const isWriting = this.valid;
     if (!this.#isExclusive || !this.#owner.downgrade) throw invalid(NOT_A_WRITE);
     if (!isWriting) {
-      throw this.#loss ?? new LeaseholdError('LOST', `lock ${this.name} is not held any more`);
+      throw this.loss ?? new LeaseholdError('LOST', `lock ${this.name} is not held any more`);
     }
-    this.#end('released');
+    this.#end('downgrading');
     this.#releasing = Promise.resolve();
+    this.#work.endNested('downgraded');
     const reading = await this.#owner.downgrade(this);
-    if (!reading) {
-      throw new LeaseholdError('LOST', `lock ${this.name} was lost while it was downgraded`);
-    }
-    // The work of the exclusive hold continues under the shared hold.
-    reading.attachWork(this.#work, this.#leaveWork);
+    if (!reading) throw this.onDowngradeFailed();
     if (this.#expiresAt < Infinity) reading.endAfter(Math.max(0, this.#expiresAt - this.#now));
     return reading;
   }
 
-  /** Registers the work that runs under this hold. `close()` does not release the lock before that work has ended. */
-  attachWork(work: Promise<unknown>, leaveWork = registerHold()): void {
-    if (work !== UNKNOWN_WORK) {
-      const over = (): void => {
-        this.#workState = 'over';
-        this.stopMonitor?.onWorkEnded();
-      };
-      this.#workState = 'running';
-      this.#work = work.then(over, over);
-      // The signal may have aborted before the work's first `await`.
-      if (this.#loss || this.#controller?.signal.aborted) this.#monitorStop();
+  /** Lets the callback of `run()` continue under the shared hold, with the same signal. Returns that hold. */
+  onDowngraded(reading: Hold<S>): Hold<S> {
+    this.#state = 'released';
+    if (this.#work.scope.hasStarted) {
+      reading.#work = this.#work;
+      this.#work.hold = reading;
     }
-    // Capture the work's async context, and run abort listeners in that context. If a listener closes the client,
-    // `close()` then counts as part of the work. Such a call does not wait for the work, which avoids a deadlock.
-    this.#workContext = new AsyncResource('leasehold');
-    this.#leaveWork = leaveWork;
+    return reading;
   }
 
-  /** Runs a task in the async context of this hold's work, if there is any work. */
-  inWorkContext(task: () => void): void {
-    if (this.#workContext) this.#workContext.runInAsyncScope(task);
-    else task();
+  /** Stops the work, which has neither the exclusive nor a shared hold. Returns the loss. */
+  onDowngradeFailed(): LeaseholdError {
+    const loss = new LeaseholdError('LOST', `lock ${this.name} was lost while it was downgraded`);
+    this.lose(loss);
+    return loss;
   }
 
   /** Aborts the signal to stop the work, and releases the hold when the work has ended. */
@@ -246,13 +242,9 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     // Do nothing if this `Hold` has already ended. If a downgrade ended it, the new shared `Hold` gets its own
     // `close()` call.
     if (this.#state !== 'held') return;
-    this.#controller ??= new AbortController();
-    this.#abort(reason);
-    // Wait again if `#work` has changed meanwhile. Right after a grant, `run()` may not have registered its work yet.
-    for (let ended; ended !== this.#work;) {
-      ended = this.#work;
-      await ended;
-    }
+    // Right after a grant, `run()` may start its callback during the first wait.
+    do await this.#work.stop(reason);
+    while (this.#work.isRunning);
     await this.release();
   }
 
@@ -262,25 +254,22 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   lose(loss: LeaseholdError): void {
-    if (this.#state !== 'held') return;
+    if (this.#state !== 'held' && this.#state !== 'downgrading') return;
     this.#end('lost');
-    this.#loss = loss;
-    this.#abort(loss);
-    this.#leaveWork();
+    this.#work.lose(loss, this.#entry.takeoverAt);
   }
 
   /** Ends the hold because of `atMost`. The lock goes to the next waiter immediately, as if the work had ended. */
   #expire(): void {
     if (this.#state !== 'held') return;
     this.#end('lost');
-    this.#loss = new LeaseholdError(
+    const loss = new LeaseholdError(
       'EXPIRED',
       `lock ${this.name} has reached its maximum hold time (atMost), and others can get it; stop the work that it protects`,
     );
     const { observe, eventFields } = this.#entry;
     observe({ type: 'expired', ...eventFields, fence: this.fence, heldMs: this.#heldMs });
-    this.#abort(this.#loss);
-    this.#leaveWork();
+    this.#work.lose(loss, this.#expiresAt);
     this.#releasing ??= this.#owner.release(this);
   }
 
@@ -292,27 +281,14 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#entry.clock.now();
   }
 
-  #end(state: 'released' | 'lost'): void {
+  #end(state: 'downgrading' | 'released' | 'lost'): void {
     this.#cancelExpiry();
     this.#state = state;
     this.#request?.unlink();
   }
 
-  #abort(reason: LeaseholdError): void {
-    this.#monitorStop();
-    this.inWorkContext(() => this.#controller?.abort(reason));
-  }
-
-  #monitorStop(): void {
-    if (!this.isWorkRunning) return;
-    this.stopMonitor ??= new StopMonitor(this.#entry.deps, { kind: 'lock', name: this.name }, this);
-    if (!this.#loss) this.stopMonitor.onStopRequested();
-    else if (this.#loss.code === 'EXPIRED') this.stopMonitor.onLost(this.#expiresAt);
-    else this.stopMonitor.onLost(this.#entry.takeoverAt);
-  }
-
   /** Rechecks the state, because reading `#entry.valid` may detect that the session is lost and end this hold. */
-  #isHeld(): boolean {
+  #isStillHeld(): boolean {
     return this.#state === 'held';
   }
 }

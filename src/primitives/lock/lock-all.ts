@@ -7,6 +7,7 @@ import type { LockContext } from './context.ts';
 import { heldAtMost, type Held } from './held.ts';
 import { HoldAll, releaseAll, type HeldAll } from './held-all.ts';
 import type { AcquireOptions, Lock, TryOptions } from './lock.ts';
+import { NestedHold } from './nested-hold.ts';
 import { runInside } from './run-inside.ts';
 import { waitForCleanup } from './until-held.ts';
 
@@ -51,7 +52,17 @@ export class LockAll<N extends string = string> {
     work: ((held: HeldAll<N>) => T | Promise<T>) & Ended<T>,
     options: AcquireOptions = {},
   ): Promise<T> {
-    return this.runHolding(() => this.acquire(options), work);
+    if (!options.reentrant) return this.runHolding(() => this.acquire(options), work);
+    return this.#track(async () => {
+      // The call keeps the locks of enclosing callbacks from now on, also while it waits for its other locks.
+      const outer = this.#locks.map(({ lock }) => lock.outerHold(options));
+      const nested = outer.map((one) => one && new NestedHold(one, 'run'));
+      try {
+        return await this.#runWith(this.#combine(await this.#acquireEach(options, nested)), work);
+      } finally {
+        await Promise.all(nested.flatMap((one) => one?.endRun() ?? []));
+      }
+    });
   }
 
   /**
@@ -62,16 +73,7 @@ export class LockAll<N extends string = string> {
     acquire: () => Promise<HeldAll<N>>,
     work: (held: HeldAll<N>) => T | Promise<T>,
   ): Promise<T> {
-    return this.#context.tasks.run(`locks ${this.names.join(', ')}`, async () => {
-      const held = await acquire();
-      try {
-        const holds = held instanceof HoldAll ? held.holds : [];
-        const byKey = new Map(holds.map((one, index) => [this.#holdKeyOf(index), one]));
-        return await runInside(byKey, () => work(held));
-      } finally {
-        await held.release();
-      }
-    });
+    return this.#track(async () => this.#runWith(await acquire(), work));
   }
 
   /**
@@ -126,8 +128,29 @@ export class LockAll<N extends string = string> {
     return Promise.all(locks.map(({ lock }) => lock.status(options)));
   }
 
-  /** Acquires the locks in order. If one fails, releases those already acquired and throws. */
-  async #acquireEach({ atMost, ...options }: AcquireOptions): Promise<readonly Held[]> {
+  #track<T>(task: () => Promise<T>): Promise<T> {
+    return this.#context.tasks.run(`locks ${this.names.join(', ')}`, task);
+  }
+
+  async #runWith<T>(held: HeldAll<N>, work: (held: HeldAll<N>) => T | Promise<T>): Promise<T> {
+    try {
+      const holds = held instanceof HoldAll ? held.holds : [];
+      const byKey = holds.map((one, index) => [this.#holdKeyOf(index), one] as const);
+      return await runInside(byKey, () => work(held));
+    } finally {
+      await held.release();
+    }
+  }
+
+  /**
+   * Acquires the locks in order. If one fails, releases those already acquired and throws.
+   *
+   * @param nested - for each lock, the hold that a reentrant `run()` already keeps
+   */
+  async #acquireEach(
+    { atMost, ...options }: AcquireOptions,
+    nested: readonly (NestedHold | undefined)[] = [],
+  ): Promise<readonly Held[]> {
     const limit = atMostOf(atMost);
     const timeout = limitOf(options.timeout);
     const { clock } = this.#context.deps;
@@ -137,7 +160,7 @@ export class LockAll<N extends string = string> {
       for (const { lock } of this.#locks) {
         const left = until === undefined ? Infinity : Math.max(0, Math.ceil(until - clock.now()));
         const timeout = left === Infinity ? left : (`${String(left)}ms` as const);
-        holds.push(await acquireNext(holds, lock, { ...options, timeout }));
+        holds.push(await acquireNext(holds, lock, { ...options, timeout }, nested[holds.length]));
       }
       assertValid(holds);
       for (const held of holds) heldAtMost(held, limit);
@@ -175,11 +198,12 @@ async function acquireNext(
   holds: readonly Held[],
   lock: Lock,
   options: AcquireOptions,
+  nested: NestedHold | undefined,
 ): Promise<Held> {
   const losses = holds.map(({ signal }) => signal);
   const { signal, unlink } = linked([options.signal, ...losses]);
   try {
-    return await lock.acquireWhileHolding(holds, { ...options, signal });
+    return await lock.acquireWhileHolding(holds, { ...options, signal }, nested);
   } catch (error) {
     const lost = losses.find(({ aborted }) => aborted);
     const isWanted = !options.signal?.aborted;

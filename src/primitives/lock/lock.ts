@@ -4,8 +4,9 @@ import type { Metadata } from '../../protocol/metadata.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
-import type { Held } from './held.ts';
-import { enclosingHolds, runInside } from './run-inside.ts';
+import { Hold, type Held } from './held.ts';
+import { NestedHold, type OuterHold } from './nested-hold.ts';
+import { enclosingHolds, lossOf, runInside } from './run-inside.ts';
 import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
 
 export interface LockOptions {
@@ -22,8 +23,8 @@ export interface AcquireOptions {
   /** Stops the wait. */
   readonly signal?: AbortSignal;
   /**
-   * If true, acquiring a lock inside a `run()` call on the same lock succeeds immediately. If false (the default), such
-   * a nested call fails with `REENTRANT`.
+   * If true, a call inside a `run()` callback on the same lock shares that hold, or throws its loss. If false (the
+   * default), such a nested call fails with `REENTRANT`. See `docs/guides/stopping-work.md`.
    */
   readonly reentrant?: boolean;
   /**
@@ -78,7 +79,8 @@ export class Lock {
   /**
    * Holds the lock while `work` runs, and releases it afterwards.
    *
-   * `work` should stop when `signal` aborts: another process can get the lock soon.
+   * `work` should stop when `signal` aborts: another process can get the lock soon. If `work` throws, `signal` aborts
+   * before the release, which stops its other branches.
    *
    * @example
    * ```ts
@@ -94,11 +96,22 @@ export class Lock {
     options: AcquireOptions = {},
   ): Promise<T> {
     return this.#backend.tasks.run(`lock ${this.name}`, async () => {
-      const held = await this.acquire(options);
+      const outer = options.reentrant ? this.outerHold(options) : undefined;
+      // A reentrant call keeps the lock from now on, because the enclosing callback may end before `work` starts.
+      const nested = outer && new NestedHold(outer, 'run');
+      let held: Held | undefined;
       try {
-        return await runInside(new Map([[this.holdKey, held]]), () => work(held));
+        const own = await (nested
+          ? this.acquireWhileHolding([], options, nested)
+          : this.acquire(options));
+        held = own;
+        return await runInside([[this.holdKey, own]], () => work(own));
+      } catch (error) {
+        // After a downgrade, only a callback that succeeds can pass the read lock on to its caller.
+        if (held instanceof Hold) held = held.work.hold;
+        throw error;
       } finally {
-        await held.release();
+        await (nested ? nested.endRun() : held?.release());
       }
     });
   }
@@ -117,9 +130,14 @@ export class Lock {
   /**
    * @internal
    * @param acquired - the locks that the same `lockAll()` call has already acquired; that call releases them on failure
+   * @param nested - the hold that a reentrant `run()` already keeps
    */
-  acquireWhileHolding(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
-    return untilHeld(this.#backend, options, this.#requestOf(options, acquired));
+  acquireWhileHolding(
+    acquired: readonly Held[],
+    options: AcquireOptions,
+    nested?: NestedHold,
+  ): Promise<Held> {
+    return untilHeld(this.#backend, options, this.#requestOf(options, acquired, nested));
   }
 
   /**
@@ -164,65 +182,50 @@ export class Lock {
     return this.#backend.status(options);
   }
 
-  #requestOf({ reentrant = false }: TryOptions, acquired: readonly Held[] = []) {
-    return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant), acquired };
-  }
-
   /**
-   * If an enclosing `run()` call already holds this lock, returns a handle that shares the lock with that call.
-   * Otherwise returns undefined.
+   * @internal
+   * Returns the hold that this call shares with an enclosing callback. Returns undefined if the call must queue.
    *
-   * @throws LeaseholdError `REENTRANT` instead of sharing, unless `reentrant` is set; `DEADLOCK` if an enclosing call
-   *   holds the lock in the opposite mode
+   * @throws LeaseholdError `REENTRANT` instead of sharing, unless `reentrant` is set; the loss of that hold; `DEADLOCK`
+   *   if an enclosing callback holds the lock in the opposite mode
    */
-  #outer(reentrant: boolean): Held | undefined {
-    const enclosing = enclosingHolds.getStore();
-    const outer = enclosing?.get(this.holdKey);
-    if (!outer?.valid) {
-      this.#checkOtherMode(enclosing);
-      return undefined;
+  outerHold({ reentrant = false }: TryOptions): OuterHold | undefined {
+    const enclosing = enclosingHolds();
+    const outer = enclosing.findLast(({ key }) => key === this.holdKey);
+    if (outer?.held.valid) {
+      if (!reentrant) throw reentrantError(this.name);
+      const sharing = enclosing.filter(({ hold }) => hold === outer.hold);
+      return { hold: outer.hold, scopes: sharing.map(({ scope }) => scope) };
     }
-    if (reentrant) return reentrantHold(outer);
-    throw new LeaseholdError(
-      'REENTRANT',
-      `lock ${this.name} is already held by an enclosing run(), so this call would wait for itself: reuse the lock of the outer run(), or set reentrant: true`,
-    );
+    // A new hold would have a higher token, with which data from the lost hold would pass the fence.
+    const loss = outer && lossOf(outer.held);
+    if (loss && reentrant) throw loss;
+    if (enclosing.some(({ key, held }) => key === this.#otherModeKey && held.valid)) {
+      throw otherModeError(this.name);
+    }
+    return undefined;
   }
 
-  /**
-   * Throws if an enclosing `run()` call holds this lock in the opposite mode (read or write). Acquiring the lock would
-   * then deadlock.
-   */
-  #checkOtherMode(enclosing: ReadonlyMap<unknown, Held> | undefined): void {
-    if (!enclosing?.get(this.#otherModeKey)?.valid) return;
-    throw new LeaseholdError(
-      'DEADLOCK',
-      `lock ${this.name} is held in the other mode by an enclosing run(), so this call would wait for itself: to write, take the write lock from the start or release the read lock first; to read after a write, use downgrade()`,
-    );
+  #requestOf(options: TryOptions, acquired: readonly Held[] = [], nested?: NestedHold) {
+    const outer = (): Held | undefined => {
+      if (nested) return nested;
+      const shared = this.outerHold(options);
+      return shared && new NestedHold(shared, 'acquire');
+    };
+    return { what: `lock ${this.name}`, outer, acquired };
   }
 }
 
-/**
- * Creates the handle for a reentrant call. The handle mirrors the state of `outer`, but its `release()` does nothing.
- */
-function reentrantHold(outer: Held): Held {
-  const release = (): Promise<void> => Promise.resolve();
-  return {
-    name: outer.name,
-    fence: outer.fence,
-    get valid() {
-      return outer.valid;
-    },
-    get validFor() {
-      return outer.validFor;
-    },
-    get signal() {
-      return outer.signal;
-    },
-    get releaseRequested() {
-      return outer.releaseRequested;
-    },
-    release,
-    [Symbol.asyncDispose]: release,
-  };
+function reentrantError(name: string): LeaseholdError {
+  return new LeaseholdError(
+    'REENTRANT',
+    `lock ${name} is already held by an enclosing run(), so this call would wait for itself: to let an event listener queue by itself, wrap it in AsyncResource.bind() of node:async_hooks outside of run(); for a step that the outer run() awaits, reuse its lock, or set reentrant: true`,
+  );
+}
+
+function otherModeError(name: string): LeaseholdError {
+  return new LeaseholdError(
+    'DEADLOCK',
+    `lock ${name} is held in the other mode by an enclosing run(), so this call would wait for itself: to write, take the write lock from the start or release the read lock first; to read after a write, use downgrade()`,
+  );
 }

@@ -127,7 +127,7 @@ export abstract class ProcessHold {
   lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
-    holds[0]?.inWorkContext(() => this.observe(event));
+    holds[0]?.work.scope.inContext(() => this.observe(event));
     for (const hold of holds) hold.lose(new LeaseholdError('LOST', message));
   }
 

@@ -38,6 +38,9 @@ export class ReadWriteLock {
    * Downgrades a held write lock to a read lock. No other writer can take the lock in between. Stop writing before the
    * call, because `held` becomes invalid at once. Release the returned read lock when you are done. Sends one PUT.
    *
+   * Inside `write.run()`, the signal and the result of `run()` then follow the read lock, which is released if `run()`
+   * rejects. Reentrant calls that still use the write lock lose it.
+   *
    * @example
    * ```ts
    * const catalogue = leasehold.readWriteLock('catalogue');

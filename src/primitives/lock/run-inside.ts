@@ -1,38 +1,73 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { closed } from '../../util/errors.ts';
-import { resultOf } from '../../util/work-result.ts';
+import { WorkScope } from '../../util/work-scope.ts';
 import { Hold, type Held } from './held.ts';
+import { NestedHold } from './nested-hold.ts';
+
+/** A lock or permit of a `run()` callback. */
+interface EnclosingHold {
+  /** `Lock.holdKey`, or undefined for a permit, which is never reentrant. */
+  readonly key: string | undefined;
+  /** The handle that the callback got. */
+  readonly held: Hold | NestedHold;
+  readonly hold: Hold;
+  readonly scope: WorkScope;
+}
+
+const enclosing = new AsyncLocalStorage<readonly EnclosingHold[]>();
 
 /**
- * The locks that the enclosing `run()` calls hold. The key is `Lock.holdKey` for a lock, and the `Held` object itself
- * for a semaphore.
+ * Returns the holds of the enclosing callbacks that still run, valid or not, with the innermost last. A timer inherits
+ * the async context of its callback, but is no longer inside it when the callback has ended.
  */
-export const enclosingHolds = new AsyncLocalStorage<ReadonlyMap<unknown, Held>>();
+export function enclosingHolds(): readonly EnclosingHold[] {
+  return enclosing.getStore()?.filter(({ scope }) => scope.isRunning) ?? [];
+}
+
+/** Runs `task` as if no callback enclosed it, so that its calls queue. */
+export function outsideOfHolds<T>(task: () => T): T {
+  return enclosing.run([], task);
+}
 
 /**
- * Runs the `work` callback of a `run()` call. Records the held locks in {@link enclosingHolds} for nested calls, and
- * makes the client's `close()` wait for the work.
+ * Runs the callback of a `run()` call in the scopes of its holds.
+ *
+ * @throws the error of the callback, or else the loss of a hold
  */
 export async function runInside<T>(
-  holds: ReadonlyMap<unknown, Held>,
+  holds: readonly (readonly [key: string | undefined, held: Held])[],
   work: () => T | Promise<T>,
 ): Promise<T> {
-  // Skip the lock of a reentrant call, because the enclosing `run()` has already registered that lock.
-  const own = new Map([...holds].filter((one): one is [unknown, Hold] => one[1] instanceof Hold));
-  for (const held of own.values()) {
+  const own: EnclosingHold[] = [];
+  for (const [key, held] of holds) {
+    if (held instanceof NestedHold) own.push({ key, held, hold: held.hold, scope: held.scope });
+    else if (isHold(held)) own.push({ key, held, hold: held, scope: held.work.scope });
+  }
+  for (const { held } of own) {
     // The lock may have been lost since it was granted, or released because the client was closed.
     if (!held.valid) throw held.loss ?? closed();
   }
-  // Drop the locks that are no longer held. Otherwise a chain of `run()` calls, each started inside the previous call,
-  // would leak memory.
-  const enclosing = [...(enclosingHolds.getStore() ?? [])].filter(([, held]) => held.valid);
-  const working = enclosingHolds.run(new Map([...enclosing, ...own]), () => resultOf(work));
-  for (const held of own.values()) held.attachWork(working);
-  const result = await working;
-  for (const held of own.values()) {
-    // Throw if the lock was lost during the work. Reading `valid` checks the clock, which detects a loss even if a
-    // blocked event loop has delayed the timers.
-    if (!held.valid && held.loss) throw held.loss;
+  for (const { held, hold } of own) if (held === hold) hold.work.onStart();
+  const scopes = own.map(({ scope }) => scope);
+  const all = [...enclosingHolds(), ...own];
+  try {
+    const result = await WorkScope.runAll(scopes, () => enclosing.run(all, work));
+    for (const { held } of own) {
+      const loss = lossOf(held);
+      if (loss) throw loss;
+    }
+    return result;
+  } finally {
+    for (const { hold } of own) hold.work.onEnd();
   }
-  return result;
+}
+
+/** Checks the clock first, which detects a loss even if a blocked event loop has delayed the timers. */
+export function lossOf(held: Hold | NestedHold): Error | undefined {
+  const protection = held instanceof NestedHold ? held : held.work;
+  return protection.valid ? undefined : protection.loss;
+}
+
+function isHold(held: Held): held is Hold {
+  return held instanceof Hold;
 }

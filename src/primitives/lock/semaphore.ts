@@ -74,7 +74,7 @@ export class Semaphore {
     return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
       const held = await this.acquire(options);
       try {
-        return await runInside(new Map([[held, held]]), () => work(held));
+        return await runInside([[undefined, held]], () => work(held));
       } finally {
         await held.release();
       }

@@ -266,9 +266,8 @@ function keptHolds(
   detectDeadlock: DetectDeadlock = false,
   acquired: readonly Held[] = [],
 ): readonly KeptHolds[] {
-  const outer = enclosingHolds.getStore();
-  if (!outer && !detectDeadlock && acquired.length === 0) return [];
-  const enclosing = [...(outer?.values() ?? [])];
+  const enclosing = enclosingHolds().map(({ hold }) => hold);
+  if (enclosing.length === 0 && !detectDeadlock && acquired.length === 0) return [];
   const named = typeof detectDeadlock === 'object' ? detectDeadlock.holding : [];
   const all: readonly KeptHolds[] = detectDeadlock
     ? [{ kind: 'yields', holds: holdsOf([...enclosing, ...named, ...acquired]) }]
@@ -285,7 +284,6 @@ function holdsOf(held: readonly (Held | HeldAll)[]): readonly Hold[] {
     one instanceof HoldAll ? one.holds : [one],
   );
   const holds = [...new Set(each)].filter((one) => one instanceof Hold);
-  // Skip locks that were already released. A background task inherits the async context of `run()`, and that context
-  // still lists the lock after `run()` has returned.
+  // Skip locks that were lost, or that their callback has released early.
   return holds.filter(({ attempt }) => attempt !== undefined);
 }

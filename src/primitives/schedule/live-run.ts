@@ -1,10 +1,10 @@
-import { AsyncResource } from 'node:async_hooks';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
 import type { RunOutcome } from '../../protocol/schedule.ts';
-import { resultOf } from '../../util/work-result.ts';
+import { ownMembers } from '../../util/own-members.ts';
+import { WorkScope } from '../../util/work-scope.ts';
 import type { StartedRun } from './begin.ts';
 
 /** The grace period after `atMost`, in which the work can still stop cleanly. */
@@ -24,7 +24,7 @@ export interface ScheduledRun {
   readonly valid: boolean;
   /**
    * Aborts when the work has to stop, with a {@link LeaseholdError}: `TIMEOUT` after `atMost`, `LOST` if the session was
-   * lost, `ABORTED` by the signal of `run`, `CLOSED` if the client was closed.
+   * lost, `ABORTED` by the signal of `run` or if the callback has thrown, `CLOSED` if the client was closed.
    */
   readonly signal: AbortSignal;
 }
@@ -37,6 +37,7 @@ export interface RunEnd<T> {
 }
 
 export class LiveRun implements ScheduledRun {
+  static readonly #ownMembers = ownMembers<ScheduledRun>(this.prototype, ['valid', 'signal']);
   readonly name: string;
   readonly tick: Date;
   readonly fence: bigint;
@@ -44,8 +45,9 @@ export class LiveRun implements ScheduledRun {
   readonly #begun: StartedRun;
   readonly #clock: Clock;
   readonly #until: number;
-  readonly #controller = new AbortController();
+  readonly #scope: WorkScope = new WorkScope(this);
   readonly #stopMonitor: StopMonitor;
+  #stopReason: LeaseholdError | undefined;
   #isOver = false;
 
   constructor(name: string, begun: StartedRun, deps: Deps) {
@@ -59,6 +61,7 @@ export class LiveRun implements ScheduledRun {
     // Start the time limit at `sentAt`, before the API server stored the run. Other processes start counting only when
     // they see the run. So this process always reaches the limit first.
     this.#until = begun.sentAt + begun.run.atMost;
+    LiveRun.#ownMembers(this);
   }
 
   get valid(): boolean {
@@ -72,7 +75,7 @@ export class LiveRun implements ScheduledRun {
   }
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    return this.#scope.signal;
   }
 
   /**
@@ -85,9 +88,7 @@ export class LiveRun implements ScheduledRun {
     stop: AbortSignal,
   ): Promise<RunEnd<T>> {
     const { session } = this.#begun.attempt;
-    // Bind the check to the work's async context, so that abort listeners run in that context. If a listener closes the
-    // client, `close()` then does not wait for the work, which avoids a deadlock.
-    const check = AsyncResource.bind((): void => this.#abortIfNeeded(stop));
+    const check = (): void => this.#abortIfNeeded(stop);
     const left = this.#until - this.#clock.now();
     const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();
     const cancels = [
@@ -103,7 +104,7 @@ export class LiveRun implements ScheduledRun {
         this.#stopMonitor.onWorkEnded();
         return this.#end<T>(undefined, undefined);
       }
-      const working = resultOf(() => work(this));
+      const working = this.#scope.run(() => work(this));
       const ended = working.then(
         (value) => this.#end(value, undefined),
         (error: unknown) => this.#endWithError<T>(error),
@@ -130,7 +131,8 @@ export class LiveRun implements ScheduledRun {
     if (reason.code === 'LOST') this.#stopMonitor.onLost(Math.min(session.takeoverAt, abandonedAt));
     else if (reason.code === 'TIMEOUT') this.#stopMonitor.onLost(abandonedAt);
     else this.#stopMonitor.onStopRequested();
-    this.#controller.abort(reason);
+    this.#stopReason ??= reason;
+    this.#scope.abort(reason);
   }
 
   #endWithError<T>(error: unknown): RunEnd<T> {
@@ -161,16 +163,15 @@ export class LiveRun implements ScheduledRun {
   }
 
   #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): RunEnd<T> {
-    const stopReason: unknown = this.signal.aborted ? this.signal.reason : this.#invalidReason();
+    const stopReason = this.#scope.hasFailed
+      ? undefined
+      : (this.#stopReason ?? this.#invalidReason());
     this.#isOver = true;
     if (stopReason === undefined) {
       return { outcome: thrown ? 'failed' : 'done', error: thrown?.error, value };
     }
-    const outcome = isLeaseholdError(stopReason, 'LOST')
-      ? 'lost'
-      : isLeaseholdError(stopReason, 'TIMEOUT')
-        ? 'timed-out'
-        : 'stopped';
+    const outcome =
+      stopReason.code === 'LOST' ? 'lost' : stopReason.code === 'TIMEOUT' ? 'timed-out' : 'stopped';
     return { outcome, error: thrown?.error ?? stopReason, value };
   }
 }

@@ -4,7 +4,7 @@ import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors
 import type { Deps } from '../../util/deps.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { resultOf } from '../../util/work-result.ts';
+import { WorkScope } from '../../util/work-scope.ts';
 import type { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
 import { Hold, type Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
@@ -19,7 +19,8 @@ export interface OwnedShard {
   readonly shard: number;
   /**
    * Aborts when the work has to stop. The reason is `LOST` if the shard was lost, and otherwise `ABORTED` or `CLOSED`.
-   * To find out whether the shard is still owned, read `valid`.
+   * It also aborts if the callback throws, and the next try gets a new signal. To find out whether the shard is still
+   * owned, read `valid`.
    */
   readonly signal: AbortSignal;
   /** The fencing token. It grows with every new owner of the shard. */
@@ -158,15 +159,7 @@ export class ShardWorker {
     const monitor = this.#monitorStop(held, signal);
     this.isOwner = true;
     deps.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
-    const owned = {
-      shard,
-      signal,
-      fence: held.fence,
-      get valid() {
-        return held.valid;
-      },
-    };
-    while (!signal.aborted) await this.#work(owned, monitor);
+    while (!signal.aborted) await this.#work(held, signal, monitor);
     unlink();
     this.isOwner = false;
     const { reason } = signal as { reason: unknown };
@@ -177,17 +170,26 @@ export class ShardWorker {
   #monitorStop(held: Held, signal: AbortSignal): StopMonitor {
     const { deps, delaysHandover } = this.#context;
     const monitor = new StopMonitor(deps, { kind: 'shard', name: held.name }, held);
-    if (held instanceof Hold) held.stopMonitor = monitor;
+    if (held instanceof Hold) held.work.stopMonitor = monitor;
     if (!delaysHandover) signal.addEventListener('abort', () => monitor.onStopRequested());
     return monitor;
   }
 
-  async #work(owned: OwnedShard, monitor: StopMonitor): Promise<void> {
-    const { signal } = owned;
+  /** Each try has its own scope, so that a failure stops what the try has started. */
+  async #work(held: Held, signal: AbortSignal, monitor: StopMonitor): Promise<void> {
+    const scope = new WorkScope(held, [{ signal }]);
+    const owned: OwnedShard = {
+      shard: this.shard,
+      signal: scope.signal,
+      fence: held.fence,
+      get valid() {
+        return held.valid;
+      },
+    };
     const { clock } = this.#context.deps;
     const startedAt = clock.now();
     try {
-      await resultOf(() => this.#context.work(owned));
+      await scope.run(() => this.#context.work(owned));
       // The work is done. Keep the lock, so that no other member runs the shard's work again.
       await firstAbort(signal);
     } catch (error) {

@@ -198,7 +198,7 @@ describe('lockAll', () => {
         await inner.release();
         expect(held.valid).toBe(true);
         expect(world.holders('y')).toHaveLength(1);
-        expect(enclosingHolds.getStore()?.size).toBe(2);
+        expect(enclosingHolds()).toHaveLength(2);
       }),
     );
     expect(locksIn(world)).toEqual([]);

@@ -92,7 +92,7 @@ async function runAndRelease(
   task: () => Promise<void>,
 ): Promise<void> {
   try {
-    await runInside(new Map([[held, held]]), async () => {
+    await runInside([[undefined, held]], async () => {
       await task();
       if (!held.valid) await sleep(process, dice.mostlyShort(MIN_TTL_MS));
       process.stopsWorking(held);

@@ -72,7 +72,7 @@ export const elections: Rules = {
     rule: 'only when the work of `run` has ended',
     without: 'A candidate leads while the caller of acquire() still works.',
     file: 'src/primitives/election/term.ts',
-    find: 'this.#work && this.#clock.now()',
+    find: 'this.#scope.hasStarted && this.#clock.now()',
     replace: 'this.#clock.now()',
     shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
   },
@@ -217,7 +217,7 @@ export const elections: Rules = {
     without: 'The work of a leader that resigns continues while the next one leads.',
     file: 'src/primitives/election/term.ts',
     find: `
-      await this.#work;
+      await this.#scope.ended();
       await this.resign();
     `,
     replace: 'await this.resign();',

@@ -30,8 +30,8 @@ export const groups: Rules = {
     rule: 'releases the lock when its work has ended',
     without: "The next owner starts while the previous owner's work is still stopping.",
     file: 'src/primitives/shards/shard-worker.ts',
-    find: 'await resultOf(() => this.#context.work(owned));',
-    replace: 'await Promise.race([resultOf(() => this.#context.work(owned)), firstAbort(signal)]);',
+    find: 'await scope.run(() => this.#context.work(owned));',
+    replace: 'await Promise.race([scope.run(() => this.#context.work(owned)), firstAbort(signal)]);',
     shownBy: { scenario: 'shards', seeds: [1, 10], breaks: ['overlap'] },
   },
   'deadlock-by-old-renewals': {

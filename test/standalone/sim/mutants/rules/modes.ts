@@ -87,16 +87,8 @@ export const modes: Rules = {
     rule: 'It stops relying on exclusive access before it sends this write',
     without: 'The holder relies on exclusive access while others already read.',
     file: 'src/primitives/lock/held.ts',
-    find: `
-      this.#end('released');
-      this.#releasing = Promise.resolve();
-      const reading = await this.#owner.downgrade(this);
-    `,
-    replace: `
-      const reading = await this.#owner.downgrade(this);
-      this.#end('released');
-      this.#releasing = Promise.resolve();
-    `,
+    find: "this.#end('downgrading');",
+    replace: 'this.#cancelExpiry();',
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
   'disagreement-is-not-told': {
@@ -129,8 +121,8 @@ export const modes: Rules = {
     rule: 'but not before work under them has ended',
     without: 'Another process gets the lock while work that was told to stop still writes.',
     file: 'src/primitives/lock/held.ts',
-    find: 'await ended;',
-    replace: '',
+    find: 'do await this.#work.stop(reason); while (this.#work.isRunning);',
+    replace: 'void this.#work.stop(reason);',
     shownBy: { test: 'test/standalone/virtual/shutdown.test.ts' },
   },
   'expired-hold-stays-valid': {
@@ -154,12 +146,12 @@ export const modes: Rules = {
     without: 'Work that does not stop keeps the lock from all others.',
     file: 'src/primitives/lock/held.ts',
     find: `
-      this.#leaveWork();
+      this.#work.lose(loss, this.#expiresAt);
       this.#releasing ??= this.#owner.release(this);
     `,
     replace: `
-      this.#leaveWork();
-      void this.#work.then(() => this.release());
+      this.#work.lose(loss, this.#expiresAt);
+      void this.#work.scope.ended().then(() => this.release());
     `,
     shownBy: { test: 'test/standalone/virtual/at-most.test.ts' },
   },

@@ -165,7 +165,7 @@ export const sessions: Rules = {
     without:
       'A caller releases a lost lock immediately, and others get it while the work is still stopping.',
     file: 'src/primitives/lock/cohort.ts',
-    find: 'hold.isWorkOver && !this.#isClosed',
+    find: 'hold.work.isOver && !this.#isClosed',
     replace: '!this.#isClosed',
     shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
   },

@@ -1,0 +1,124 @@
+import { AsyncResource } from 'node:async_hooks';
+import { linked } from './abort.ts';
+import { LeaseholdError, textOf } from './errors.ts';
+import { resultOf } from './work-result.ts';
+
+/** A lock, term, job run or shard. Reading `valid` checks the clock, and may abort the scope. */
+interface Protection {
+  readonly valid: boolean;
+}
+
+type Parent = Pick<AbortController, 'signal'>;
+
+const NO_PARENTS: readonly Parent[] = [];
+
+/**
+ * The lifetime and the signal of one application callback, like Go's errgroup. Every primitive runs its callbacks in
+ * a scope, so that they all follow one rule: a callback either has its hold, or has an aborted signal.
+ *
+ * The primitive calls {@link abort} before its hold ends. The scope aborts by itself if the callback throws, because
+ * other branches of the callback may still run. A success aborts nothing: the caller may still read a `fetch` body.
+ */
+export class WorkScope {
+  readonly #protection: Protection;
+  readonly #parents: readonly Parent[];
+  #state: 'unstarted' | 'running' | 'returned' | 'threw' = 'unstarted';
+  #reason: LeaseholdError | undefined;
+  #hasFailed = false;
+  #context: AsyncResource | undefined;
+  // These are created on demand, because most callers of a lock never need them.
+  #controller: AbortController | undefined;
+  #signal: AbortSignal | undefined;
+  #end: PromiseWithResolvers<void> | undefined;
+
+  /** @param parents - their signals abort this scope's signal too, also after the callback has returned */
+  constructor(protection: Protection, parents = NO_PARENTS) {
+    this.#protection = protection;
+    this.#parents = parents;
+  }
+
+  /** Runs one callback in several scopes, one for each of its holds. */
+  static async runAll<T>(scopes: readonly WorkScope[], work: () => T | Promise<T>): Promise<T> {
+    const context = new AsyncResource('leasehold');
+    for (const scope of scopes) {
+      scope.#state = 'running';
+      scope.#context = context;
+    }
+    try {
+      const result = await resultOf(work);
+      for (const scope of scopes) scope.#state = 'returned';
+      return result;
+    } catch (error) {
+      for (const scope of scopes) scope.#state = 'threw';
+      for (const scope of scopes) scope.#fail(error);
+      throw error;
+    } finally {
+      for (const scope of scopes) {
+        // The context refers to those of earlier callbacks, so keeping it would leak memory.
+        scope.#context = undefined;
+        scope.#end?.resolve();
+      }
+    }
+  }
+
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    return WorkScope.runAll([this], work);
+  }
+
+  get signal(): AbortSignal {
+    if (this.#signal) return this.#signal;
+    this.#controller = new AbortController();
+    if (this.#reason) this.#controller.abort(this.#reason);
+    const { signal } = this.#controller;
+    const inherited = this.#parents.map((parent) => parent.signal);
+    return (this.#signal = inherited.length === 0 ? signal : anyOf([signal, ...inherited]));
+  }
+
+  get hasStarted(): boolean {
+    return this.#state !== 'unstarted';
+  }
+
+  get isRunning(): boolean {
+    return this.#state === 'running';
+  }
+
+  /** Whether the callback threw while it had its hold, and before any call of {@link abort}. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  /** Resolves when the callback has ended, or at once if it is not running. */
+  ended(): Promise<void> {
+    return this.isRunning ? (this.#end ??= Promise.withResolvers()).promise : Promise.resolve();
+  }
+
+  /** Aborts the signal. The first reason stays. */
+  abort(reason: LeaseholdError): void {
+    if (this.#reason) return;
+    this.#reason = reason;
+    this.inContext(() => this.#controller?.abort(reason));
+  }
+
+  /**
+   * Runs listeners in the async context of the callback. If one of them calls `close()` or `resign()`, that call then
+   * counts as part of the callback, and does not deadlock by waiting for it.
+   */
+  inContext(task: () => void): void {
+    if (this.#context) this.#context.runInAsyncScope(task);
+    else task();
+  }
+
+  #fail(cause: unknown): void {
+    this.#hasFailed = this.#protection.valid && !this.#reason;
+    const message = `the callback has thrown, so the work that it started must stop: ${textOf(cause)}`;
+    this.abort(new LeaseholdError('ABORTED', message, { cause }));
+  }
+}
+
+/**
+ * A parent may outlive millions of scopes, and only `AbortSignal.any()` lets the garbage collector unlink them. It is
+ * missing in jsdom before version 26.
+ */
+function anyOf(signals: AbortSignal[]): AbortSignal {
+  return Reflect.has(AbortSignal, 'any') ? AbortSignal.any(signals) : linked(signals).signal;
+}
