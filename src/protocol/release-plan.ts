@@ -9,7 +9,7 @@ import { settle, type RecordChange, type RecordUpdate } from './settle.ts';
  */
 export const MAX_REJECTIONS = 5;
 
-/** The next write of a release. See "Release", "Handover" and "Rejoin" in docs/protocol.md. */
+/** The next write of a release. See docs/protocol/locks.md and docs/protocol/busy-locks.md. */
 export type ReleasePlan = { readonly labels?: RecordUpdate['labels'] } & (
   | { readonly write: 'rejoin' | 'handover'; readonly settlement: RecordUpdate }
   | { readonly write: 'compare-and-swap'; readonly settlement: RecordChange }

@@ -16,7 +16,7 @@ const MIN_PROBE_INTERVAL_MS = 500;
 const MAX_WAIT_MS = 3_000;
 
 /**
- * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol.md.
+ * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol/outages.md.
  *
  *     closed --a probe fails or is overdue--> open for reads
  *     open for reads --a write has also failed or is overdue--> open

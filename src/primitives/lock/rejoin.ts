@@ -18,7 +18,7 @@ export interface Rejoined {
 
 /**
  * Joins the queue in the write that releases the lock, for the next caller of this process. See "Rejoin" in
- * docs/protocol.md.
+ * docs/protocol/busy-locks.md.
  */
 export class Rejoin {
   readonly #target: LockTarget;

@@ -15,7 +15,7 @@ export interface Usage {
   readonly 'requests in an outage': number;
 }
 
-/** The budget of a process: a fixed part, and a part for each unit of demand. `docs/protocol.md` has the same table. */
+/** The budget of a process: a fixed part, and a part for each unit of demand. `docs/protocol/progress.md` has the same table. */
 const BUDGET: Readonly<Record<keyof Usage, { readonly base: number; readonly each: number }>> = {
   timers: { base: 40, each: 12 },
   'pending operations': { base: 20, each: 8 },

@@ -1,6 +1,6 @@
 import { Violation } from './violation.ts';
 
-/** The bounds that apply once the faults have ended, in ms. `docs/protocol.md` states them under "Progress". */
+/** The bounds that apply once the faults have ended, in ms. `docs/protocol/progress.md` states them. */
 export interface ProgressBounds {
   /** How long a lock may have a waiter but no live holder, without interruption. */
   readonly idleMs: number;

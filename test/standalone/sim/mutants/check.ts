@@ -1,14 +1,21 @@
 /**
  * Checks the definitions of the mutants. A mutant is a code edit that removes one safety rule. The edit must still
- * match the code, and the quoted rule must appear in the protocol docs. Each section of docs/protocol.md needs a
+ * match the code, and the quoted rule must appear in the protocol docs. Each section of the Lease protocol needs a
  * mutant, unless README.md gives a reason for an exception.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mutate } from './mutant.ts';
 import { MUTANTS } from './rules/index.ts';
 
-const protocol = readFileSync('docs/protocol.md', 'utf8');
+/** The example and the table of contents state no rules of their own. */
+const OVERVIEW = /^## (?:One lock, step by step|All rules)\n(?:(?!## ).*\n)*/gm;
+/** Neither does a page's title with its introduction, if the first section follows directly. */
+const INTRODUCTION = /^# .+\n\n.+\n\n(?=## )/;
+
+const protocol = ['docs/protocol.md', ...globSync('docs/protocol/*.md')]
+  .map((page) => readFileSync(page, 'utf8').replace(OVERVIEW, '').replace(INTRODUCTION, ''))
+  .join('\n');
 const pages = words(protocol + readFileSync('docs/design/server-protocol.md', 'utf8'));
 const quotes = MUTANTS.flatMap(({ name, rule }) =>
   rule.split(' / ').map((quote) => ({ name, quote })),
@@ -31,7 +38,10 @@ const wrong = [
   ...namedParts(protocol)
     .filter(({ text }) => !quotes.some(({ quote }) => text.includes(words(quote))))
     .filter(({ name }) => !excused.some((cell) => cell.includes(name)))
-    .map(({ name }) => `docs/protocol.md: "${name}" has no mutant, and README.md does not say why`),
+    .map(
+      ({ name }) =>
+        `the protocol's section "${name}" has no mutant, and README.md does not say why`,
+    ),
 ];
 for (const line of wrong) console.error(line);
 console.log(`${String(MUTANTS.length)} mutants checked`);

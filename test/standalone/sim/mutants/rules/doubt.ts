@@ -69,7 +69,7 @@ export const doubt: Rules = {
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
   'create-sent-again': {
-    rule: 'The transport repeats only a GET',
+    rule: 'The transport never repeats a write whose outcome is unknown',
     without: 'The second CREATE gets a definite response, but the first one may still arrive.',
     file: 'src/primitives/lock/writes.ts',
     find: 'api.create(lease, limits)',
@@ -79,7 +79,7 @@ export const doubt: Rules = {
     shownBy: { scenario: 'doubt', seeds: [61, 160] },
   },
   'write-sent-twice': {
-    rule: 'The transport repeats only a GET',
+    rule: 'The transport never repeats a write whose outcome is unknown',
     without:
       'The connection breaks, and the client resends the CREATE. Its rejection hides that the first CREATE was stored.',
     file: 'src/kube/transport/transport.ts',

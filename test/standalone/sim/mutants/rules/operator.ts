@@ -304,7 +304,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
   },
   'lost-node-needs-no-taint': {
-    rule: 'its [node is out of service](#pod-locks)',
+    rule: 'its [node is out of service](pod-locks.md)',
     without: 'A process on a node that is only cut off loses its locks while it relies on them.',
     file: 'src/operator/controllers/lost-nodes/lost-node-controller.ts',
     find: 'if (node?.isOutOfService) {',
