@@ -354,8 +354,8 @@ export class Snapshot {
 
   /**
    * Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. A
-   * session is renewed every third of its TTL. So if the last renewal is older than half the TTL, at least one renewal
-   * has failed.
+   * session is renewed at least three times per TTL. So if the last renewal is older than half the TTL, at least one
+   * renewal has failed.
    */
   #silentSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);

@@ -56,7 +56,7 @@ export interface StatusEntry {
    */
   readonly since: string | null;
   /**
-   * Seconds until the process's session expires without a renewal. Negative if the renewal is overdue, and `null` if
+   * Seconds until the process's session expires without a renewal. Negative if the session is overdue, and `null` if
    * the process has ended. Also `null` for a `podLock`, which does not expire.
    */
   readonly remainingSeconds: number | null;

@@ -34,7 +34,7 @@ export interface LockPlace extends Place {
   readonly server?: string;
 }
 
-/** The options of a simulated lock server process. The default `ttl` is 5 s. */
+/** The options of a simulated lock server process. The default `ttl` is 5 s, instead of 15 s in production. */
 export interface TestServerOptions extends TestProcessOptions {
   /** The name of the lock server's process. The default is `<service>-server-<number>`. */
   readonly name?: string;

@@ -134,8 +134,8 @@ export async function releaseHolder(
 
 /**
  * Notifies the evicted holder by writing the challenge annotation on the holder's session Lease. The holder sees the
- * annotation at its next renewal, within a third of the TTL, and rereads the lock. So the holder notices the loss even
- * without a watch. Sends one PATCH, and ignores errors.
+ * annotation at its next renewal, and rereads the lock. So the holder notices the loss even without a watch. Sends one
+ * PATCH, and ignores errors.
  *
  * @returns whether the annotation was written
  */
@@ -157,8 +157,8 @@ async function hasRevived(casContext: CasContext, { entry, session }: Holder): P
 }
 
 /**
- * Whether the session has missed a renewal. A live process renews every third of the TTL, and this check allows 2 s of
- * tolerance.
+ * Whether the session has missed a renewal. A live process renews at least three times per TTL, and this check allows 2
+ * s of tolerance.
  */
 export function isSilent(session: PresentSession): boolean {
   return session.renewedAgo !== undefined && session.renewedAgo > session.ttl / 3 + 2_000;

@@ -19,7 +19,7 @@ import { readStuckCause } from './stuck-cause.ts';
 const LONG_WAIT_MS = 1_000;
 /**
  * The minimum time, as a fraction of the TTL, for which a holder has a lock before a waiter can revoke the holder's
- * session. A session renews every third of the TTL, so its last renewal was at most a third of the TTL before the
+ * session. A session renews at least three times per TTL, so its last renewal was at most a third of the TTL before the
  * grant. Waiters revoke the session a full TTL after that renewal.
  */
 const MIN_HOLD_FRACTION = 2 / 3;
