@@ -29,6 +29,7 @@ var (
 	ErrConflict = &Error{http.StatusConflict, "CONFLICT: others use the name differently"}
 
 	// ErrReentrant means that the context belongs to a hold of the same lock.
+	// Go has no goroutine identity, so only the context can identify a holder.
 	ErrReentrant = errors.New("leasehold: REENTRANT: the caller already holds this lock")
 	// ErrResignRequested is the [context.Cause] for a leader that is asked to resign.
 	ErrResignRequested = errors.New("leasehold: the leader is asked to resign")

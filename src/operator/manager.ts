@@ -134,6 +134,7 @@ export class Manager {
       await election.run(runTerm, {
         signal: AbortSignal.any([signal, informersFailed.signal]),
         // `leasehold doctor` reads the version from the Lease, because its users may not be allowed to read Pods.
+        // The value ends with the term, so it is correct after a rollback. An image tag need not name what runs.
         value: formatBuild(BUILD),
       });
     } finally {

@@ -60,9 +60,10 @@ export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
 /**
  * An election annotation: for how many seconds the last leader had been a candidate. The leader writes this annotation
- * when it releases the Lease and will not campaign again.
+ * when it releases the Lease and will not campaign again. A list of all candidates would conflict with renewals.
  */
 export const CANDIDACY_AGE_ANNOTATION = 'leasehold.dev/stood';
+/** Asks a leader to resign. `spec.preferredHolder` works only for elections that the API server decides. */
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
 export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
 /** On an election's Lease: the previous leader, for display only. */

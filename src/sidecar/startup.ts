@@ -16,7 +16,8 @@ const TEMPORARY_ERRORS: readonly LeaseholdErrorCode[] = [
  * Creates the client of a sidecar. In a Pod, this must not need the API server: the other containers start only after the
  * sidecar, and one of them may be the mesh proxy through which the API server is reached.
  *
- * The permissions are still checked once, so that a missing role stops a rollout. Outside a Pod, every error is thrown.
+ * The permissions are still checked once, so that a missing role stops a rollout. If that check gets no response, a
+ * missing role shows as a 403 on requests. Outside a Pod, every error is thrown.
  */
 export async function connectSidecar<Client extends { close(): Promise<void> }>(
   connect: (options: ConnectOptions) => Promise<Client>,

@@ -31,7 +31,8 @@ const NOTHING: ReclaimCounts = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
  * The part of `leasehold run` that releases the command's locks if the command dies. The supervisor has no timers while
- * the command runs. It sends only two requests in that time, to open its connections to the API server.
+ * the command runs. It sends only two requests in that time, to open its connections to the API server. It does not
+ * keep them open, which would take periodic requests.
  */
 export class Supervisor {
   readonly #announcements: Announcements | undefined;

@@ -14,7 +14,9 @@ const BACKDATE_MS = 3_600 * 1_000;
 
 /**
  * Creates a CA and a serving certificate for localhost. The keys use P-256, because generating such a key takes only a
- * millisecond. The few ASN.1 structures are encoded by hand; `docs/design/decisions.md` explains why.
+ * millisecond. The few ASN.1 structures are encoded by hand: Node cannot create certificates, and node-forge lacks
+ * P-256. `@peculiar/x509` would slow down every start, and its global `Reflect` metadata polyfill would leak into the
+ * tests of applications.
  */
 export function createServingCertificate(wall: number, subject: string): ServingCertificate {
   const { generateKeyPairSync } = builtins.crypto;

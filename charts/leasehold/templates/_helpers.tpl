@@ -190,7 +190,7 @@ after `helm upgrade --reuse-values` from a version without them they are missing
 
 {{/*
 The digest that `npm run release` wrote into the chart. It is no default of image.digest, where it would silently
-override another tag or repository.
+override another tag or repository, and where --reuse-values would carry it into the next version.
 */}}
 {{- define "leasehold.releasedDigest" -}}
 {{- $name := printf "%s:%s@" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
@@ -295,7 +295,10 @@ capabilities:
 {{- include "leasehold.texts" (merge (dict) .nodeSelector (dict "kubernetes.io/os" "linux")) }}
 {{- end }}
 
-{{/* Who may reach Pods with a port `metrics`, and whom these may reach: a list of the root, and more rules of ingress. */}}
+{{/*
+Who may reach Pods with a port `metrics`, and whom these may reach: a list of the root, and more rules of ingress.
+Egress is open by default: with a wrong guess of the API server's address, the operator would never start.
+*/}}
 {{- define "leasehold.networkPolicy" -}}
 {{- with (first .).Values.networkPolicy -}}
 policyTypes:

@@ -29,6 +29,7 @@ spec:
 ---
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
+{{- /* It matches all service accounts, because the chart cannot know those of all applications. */}}
 metadata:
   name: {{ include "leasehold.uniqueName" (list $ $suffix) | quote }}
   {{- include "leasehold.annotations" (list $ nil) }}

@@ -1,5 +1,6 @@
 {{- if and .Values.operator.enabled .Values.operator.priorityClass.create }}
 {{- include "leasehold.claim" (list . "scheduling.k8s.io/v1" "PriorityClass" "" (include "leasehold.priorityClass" .) "set operator.priorityClass.create=false to use it, or choose another name") }}
+{{- /* With system-cluster-critical, the operator could evict what DNS and the network need. */}}
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:

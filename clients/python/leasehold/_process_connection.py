@@ -72,6 +72,8 @@ class ProcessConnection:
 
         An older fork, such as a pool's worker, could work under a hold after the connection ends.
         """
+        # Ask the kernel, because a fork hook misses forks before the import.
+        # Connecting before each fork would block `fork` on the network.
         if self._covers_forks or not has_children():
             self._covers_forks = True
         elif not self._warned:

@@ -1,4 +1,8 @@
-"""Runs blocking requests for asyncio."""
+"""Runs blocking requests for asyncio.
+
+With threads, one implementation on `http.client` serves both APIs without a dependency, and a
+blocked event loop does not delay renewals.
+"""
 
 from __future__ import annotations
 

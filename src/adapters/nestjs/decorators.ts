@@ -89,6 +89,7 @@ export function Scheduled(
   key: string | symbol,
   descriptor: TypedPropertyDescriptor<Method>,
 ) => void {
+  // The name has no default such as `Tasks.clean`: if two applications shared it, only one would run each tick.
   return (target, key) => addDeclaration(target, key, { kind: 'job', name, options });
 }
 

@@ -42,7 +42,7 @@ export function compileNameTemplate(template: string, source: string, where: str
 /**
  * Parses a function's source code, and returns the names of the leading parameters. Parsing stops at a default value or
  * a destructured parameter, because the end of such a parameter is hard to find. A wrong guess would map a name to the
- * wrong argument.
+ * wrong argument. Templates use names, because a position would select the wrong lock once somebody adds a parameter.
  */
 export function parametersOf(source: string): readonly string[] {
   const names: string[] = [];

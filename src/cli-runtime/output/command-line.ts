@@ -3,7 +3,8 @@ import { shellWord } from './escape.ts';
 
 /**
  * Builds the shell commands that the CLI and the dashboard suggest to the user. Each command gets the connection flags
- * of this process, so that it targets the same cluster. This module also runs in the browser.
+ * of this process, so that it targets the same cluster. It names the context even if no flag did, because people paste
+ * commands into other terminals. This module also runs in the browser.
  */
 
 /** The flags that select the cluster and the user. These are names and paths only, never credentials. */
@@ -67,7 +68,7 @@ type Argument = string | readonly string[];
  * Template tag for a leasehold or kubectl command. Quotes each argument and adds the connection flags.
  *
  * In a sentence, the command must follow a colon, and must end with a semicolon or at the end of the text. `wrapped()`
- * then recognizes the command and keeps it on one line.
+ * then recognizes the command and keeps it on one line, because a first line alone would run without the flags.
  */
 export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
   // A command that already has `--as` must not get a second set of impersonation flags.

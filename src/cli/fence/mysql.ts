@@ -12,6 +12,8 @@ function replaceProcedure(name: string): string {
 CREATE /*M! OR REPLACE */ PROCEDURE ${name}`;
 }
 
+// A token that was clamped to 64 bits only causes a warning. Rejecting all calls until somebody resets it would turn
+// the upgrade into an outage.
 const MYSQL = `-- Fencing tokens of leasehold. This can run again.
 -- A client that splits it at semicolons needs another delimiter: see 'leasehold fence --help'.
 -- To remove all of it, after the triggers of each table:

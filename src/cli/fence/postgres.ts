@@ -2,6 +2,7 @@ import { quoted, type FencedTable } from './sql.ts';
 
 // The function leasehold.fence must keep its return type, bigint. After a change of type, the prepared statements of
 // running programs would fail with "cached plan must not change result type".
+// No event trigger protects new partitions from TRUNCATE: it would need a superuser, and run on all DDL.
 const POSTGRES = `-- Fencing tokens of leasehold. This can run again.
 -- To remove all of it, from all tables: DROP SCHEMA leasehold CASCADE;
 

@@ -13,7 +13,8 @@ import type { KubeConfigLike } from './kubeconfig-like.ts';
 const POLL_INTERVAL_MS = 30_000;
 
 /**
- * Obtains the credentials of a context from the authenticators of a `KubeConfig`.
+ * Obtains the credentials of a context from the authenticators of a `KubeConfig`. Running its exec plugin with our code
+ * would bypass the application's plugin policy and custom authenticators.
  */
 export function clientNodeCredentials(
   config: KubeconfigContext,

@@ -16,7 +16,8 @@ const STUCK_AFTER_MS = 30_000;
 /**
  * The initial backoff before the credential plugin is called again. The backoff applies after a call has failed, or
  * after a 401 has caused a call. It starts well below a session TTL, so that a transient failure does not make this
- * process lose its locks. It doubles up to several minutes, because some plugins open a browser tab on every call.
+ * process lose its locks. It doubles up to several minutes, because some plugins open a browser tab on every call. Only
+ * a successful request resets it, because a plugin can keep returning a token that the API server rejects.
  */
 const BACKOFF = { initialMs: 1_000, maxMs: 5 * 60_000 };
 const NO_CERTIFICATE: Certificate = {};

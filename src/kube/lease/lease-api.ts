@@ -52,6 +52,7 @@ export interface RequestLimits extends Pick<
 
 /**
  * The field manager for writes that send a request to the holder of a Lease, such as a request to release the Lease.
+ * Under the common field manager, the guard would mistake such a request for a renewal.
  */
 export const REQUEST_FIELD_MANAGER = 'leasehold-ask';
 

@@ -8,8 +8,9 @@ const FORGET_AFTER_MS = 60_000;
 
 /**
  * Distinguishes a full ResourceQuota from one whose usage is out of date. Admission counts a CREATE at once, but the
- * quota controller counts a DELETE later, so short holds can exhaust a quota while few Leases exist. All calls of a
- * client share one instance, so that they do not each retry against a full quota.
+ * quota controller counts a DELETE later, so short holds can exhaust a quota while few Leases exist. Only time tells
+ * the two apart: clients may neither list Leases nor read quotas, and the deletions may be those of another process.
+ * All calls of a client share one instance, so that they do not each retry against a full quota.
  */
 export class QuotaLag {
   #firstRejectedAt = 0;

@@ -12,7 +12,7 @@ const ENTRY_BYTES = 1_250;
 const CONNECTIONS_SHARE = 0.85;
 /**
  * New lock requests are rejected above this share of the memory budget. The rest is reserved for current holders that
- * reconnect.
+ * reconnect. Holds from an earlier owner are always accepted, because a rejection would cost a client its lock.
  */
 const LOCKS_SHARE = 0.95;
 const MIN_HANDSHAKES = 32;

@@ -10,6 +10,7 @@ export interface StuckQueue {
 
 /**
  * Detects stuck lock queues. A queue is stuck if the lock has waiters, and its holders have not changed for too long.
+ * The age of the first waiter would be a poor signal, because waiters with a timeout come and go.
  */
 export class StuckQueues {
   readonly #clock: Clock;

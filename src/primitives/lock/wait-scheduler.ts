@@ -151,8 +151,9 @@ export class WaitScheduler {
   }
 
   /**
-   * Defers watch events for part of the estimated time until this waiter's turn, so that only the last one is
-   * parsed. That saves CPU time where front labels do not apply, as in a semaphore.
+   * Defers watch events for part of the estimated time until this waiter's turn, so that only the last one is parsed.
+   * That saves CPU time where front labels do not apply, as in a semaphore. Searching the text of an event instead of
+   * parsing it saves nothing measurable.
    */
   #deferEvents(index: number): void {
     const now = this.#clock.now();

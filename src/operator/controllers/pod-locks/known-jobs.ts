@@ -41,6 +41,8 @@ export class KnownJobs {
   async timeOut({ type, job, cause }: Timeout, message: string): Promise<void> {
     const { requests, clock, report } = this.#context;
     const isSkipped = type === 'skip-job';
+    // Only `FailureTarget` fails a Job with our reason, although Kubernetes does not document setting it from outside.
+    // A skipped Job is deleted: a failed one would fire `KubeJobFailed`, and a successful one would look like a run.
     const condition = { type: 'FailureTarget', reason: TIMEOUT_REASON, message };
     const written = await (isSkipped
       ? deleteJob(requests, job)
