@@ -13,6 +13,7 @@ spec:
       labels: { app: greetings }
     spec:
       serviceAccountName: leasehold-example
+      terminationGracePeriodSeconds: 30 # keep it above exitOnStuckWork in main.ts
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

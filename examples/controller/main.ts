@@ -4,7 +4,7 @@ import { type Greeting, watchGreetings } from './greetings.ts';
 import { reconcile } from './reconcile.ts';
 import { WorkQueue } from './work-queue.ts';
 
-const leasehold = await connect({ releaseOnSignals: true, exitOnStuckWork: true });
+const leasehold = await connect({ releaseOnSignals: true, exitOnStuckWork: '20s' });
 // Every replica runs the informer, and never stops it. Only the leader handles its events.
 const informer = await watchGreetings(leasehold.namespace);
 // Followers must pass the probes too, or a rolling update stalls.

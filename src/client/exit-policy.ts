@@ -1,7 +1,7 @@
-import { writeSync } from 'node:fs';
 import type { ExitPolicy } from '../util/deps.ts';
 import { limitOf, secondsHint, textOfDuration, type Duration } from '../util/duration.ts';
-import { invalid, unlessThrown } from '../util/errors.ts';
+import { invalid } from '../util/errors.ts';
+import { explainExit } from './exit-warning.ts';
 import { TEXTS } from './log.ts';
 
 /** The default of controller-runtime's `GracefulShutdownTimeout`. */
@@ -9,8 +9,7 @@ const DEFAULT_STEP_DOWN_MS = 30_000;
 const MIN_STEP_DOWN_MS = 1_000;
 
 const exitProcess: ExitPolicy['exit'] = (event) => {
-  // Loggers and `process.emitWarning()` may write asynchronously, which is too late here.
-  unlessThrown(() => writeSync(2, `leasehold: ${TEXTS.exiting(event)}\n`));
+  explainExit(TEXTS.exiting(event));
   process.exit(1);
 };
 

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { unlessThrown } from '../util/errors.ts';
+import { sharedByCopies } from '../util/shared.ts';
 import type { EventLogger } from './log.ts';
 import { warnTo } from './warn.ts';
 
@@ -12,14 +13,27 @@ export function warnInWorker(logger: EventLogger | undefined): void {
   warnTo(logger)(message);
 }
 
+const exitState = (): { isExplained: boolean } =>
+  sharedByCopies('exit', () => ({ isExplained: false }));
+
+/** Prints why leasehold itself exits the process, and mutes {@link warnIfInterrupted}, which would blame the application. */
+export function explainExit(reason: string): void {
+  exitState().isExplained = true;
+  printBeforeExit(reason);
+}
+
 /** Warns if the process exits before `closing` has resolved, as it does if a framework exits on the same signal. */
 export function warnIfInterrupted(closing: Promise<void>, isUsingLeases: () => boolean): void {
   const warn = (): void => {
-    if (!isUsingLeases()) return;
-    const message = `leasehold: the process exits before close() has finished, so its locks and terms may stay held until their TTL: await close() in the shutdown hook of your framework, before process.exit(); ${GUIDE}\n`;
-    // Loggers and `process.emitWarning()` may write asynchronously, which is too late here.
-    unlessThrown(() => writeSync(process.stderr.fd, message));
+    if (exitState().isExplained || !isUsingLeases()) return;
+    const message = `the process exits before close() has finished, so its locks and terms may stay held until their TTL: await close() in the shutdown hook of your framework, before process.exit(); ${GUIDE}`;
+    printBeforeExit(message);
   };
   process.once('exit', warn);
   void closing.then(() => process.off('exit', warn));
+}
+
+/** Loggers and `process.emitWarning()` may write asynchronously, which is too late before an exit. */
+function printBeforeExit(message: string): void {
+  unlessThrown(() => writeSync(2, `leasehold: ${message}\n`));
 }

@@ -67,8 +67,9 @@ export interface ConnectOptions {
   /**
    * Whether to exit the process with code 1 if a `run()` callback does not stop after its signal has aborted. After a
    * loss, the process exits just before another process can take over. After a request to stop, such as `resign()` or
-   * `close()`, it exits after 30 s, or after the duration that you pass. It cannot exit while the event loop is
-   * blocked. See `docs/guides/stopping-work.md`. The default is `false`.
+   * `close()`, it exits after 30 s, or after the duration that you pass. In a Pod, pass less than the termination
+   * grace period. It cannot exit while the event loop is blocked. See `docs/guides/stopping-work.md`.
+   * The default is `false`.
    */
   readonly exitOnStuckWork?: boolean | Duration;
 }

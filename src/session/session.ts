@@ -205,9 +205,10 @@ export class Session {
     return this.#keepAlive.validUntil;
   }
 
-  /** The earliest time at which others may take the locks of this session, unless it is renewed. */
+  /** The earliest time at which others may find this session dead, unless it is renewed. A lock delay starts then. */
   get takeoverAt(): number {
-    return this.isRevoked ? -Infinity : this.#keepAlive.expiresAt;
+    // A revocation may have directly followed the last successful renewal.
+    return this.#keepAlive.expiresAt - (this.isRevoked ? this.ttl * 1_000 : 0);
   }
 
   /** How long the last successful renewal took, in milliseconds. */

@@ -118,7 +118,8 @@ export class HolderEntry extends ProcessHold {
 
   get takeoverAt(): number {
     const { state, session } = this.#grant.attempt;
-    return state === 'gone' ? -Infinity : session.takeoverAt;
+    if (state === 'gone' || state === 'void') return -Infinity;
+    return session.takeoverAt + (this.#target.spec.lockDelay ?? 0) * 1_000;
   }
 
   /**

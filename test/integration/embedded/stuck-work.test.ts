@@ -18,11 +18,11 @@ async function stuckLeader() {
   return { handler: server.handler, program };
 }
 
-it('a leader that is stuck in a step-down exits with code 1, and says why', async () => {
+it('a leader that is stuck in a step-down exits with code 1, and says why in its last line', async () => {
   const { program } = await stuckLeader();
   const { code, errors } = await program.end('SIGTERM');
   expect(code).toBe(1);
-  expect(errors).toContain(EXITING);
+  expect(errors.trimEnd().split('\n').at(-1)).toContain(EXITING);
 });
 
 it('a stuck leader warns of its lost term, and exits with code 1', async () => {

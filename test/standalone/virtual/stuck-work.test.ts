@@ -9,6 +9,7 @@ type Work = (hold: { readonly signal: AbortSignal }) => Promise<unknown>;
 type Run = (client: Leasehold, work: Work, options: { signal: AbortSignal }) => Promise<unknown>;
 
 const JOB = { every: '1m', atMost: '1h', catchUp: 'last' } as const;
+const DELAY = { lockDelay: '60s' } as const;
 const RUNS = {
   election: (client, work, options) => client.election('x').run(work, options),
   job: (client, work, options) => client.job('x', JOB).run(work, options),
@@ -45,6 +46,18 @@ async function working(run: Run, work: Work, exitOnStuckWork: boolean | Duration
     (error: unknown) => error,
   );
   return { cluster, first, stop, result, signal: await cluster.settled(started.promise) };
+}
+
+function editLease({ handler }: TestCluster, method: string, name: string, body = ''): void {
+  const url = `/apis/coordination.k8s.io/v1/namespaces/default/leases/${name}`;
+  const authorization = `Bearer ${handler.tokens.ofUser('admin')}`;
+  const headers = { authorization, 'content-type': 'application/merge-patch+json' };
+  handler.handle({ method, url, headers, body });
+}
+
+function revokeSession(cluster: TestCluster, { events }: TestProcess): void {
+  const name = events.find((event) => event.type === 'session-started')?.session ?? '';
+  editLease(cluster, 'PATCH', name, JSON.stringify({ spec: { holderIdentity: '' } }));
 }
 
 function reportsOf({ events }: TestProcess) {
@@ -178,6 +191,34 @@ describe.each(['election', 'job', 'shard'] as const)('step-down: %s', (kind) => 
   });
 });
 
+describe.each<[string, Run]>([
+  ['lock', (client, work) => client.lock('x', DELAY).run(work)],
+  ['semaphore', (client, work) => client.semaphore('x', { permits: 1, ...DELAY }).run(work)],
+  ['lockAll', (client, work) => client.lockAll(['x', 'y'], DELAY).run(work)],
+])('%s with a lockDelay', (_, run) => {
+  it.each(['failed renewals', 'a revocation'])(
+    'exits late in the delay after %s, but before the takeover',
+    async (cause) => {
+      const { cluster, first, stop } = await working(run, hang, true);
+      if (cause === 'failed renewals') first.disconnect();
+      else revokeSession(cluster, first);
+      const takeOver: Work = () => Promise.resolve(exitsOf(first));
+      const next = run(cluster.process('second').leasehold, takeOver, stop);
+      await cluster.advance('45s');
+      expect(reportsOf(first)).toContainEqual(expect.objectContaining({ type: 'work-stuck' }));
+      expect(exitsOf(first)).toEqual([]);
+      expect(await cluster.settled(next)).toHaveLength(1);
+    },
+  );
+
+  it('exits 1 s after its Lease was deleted, which skips the delay', async () => {
+    const { cluster, first } = await working(run, hang, true);
+    editLease(cluster, 'DELETE', 'x');
+    await cluster.advance('1m');
+    expect(exitsOf(first)).toMatchObject([{ waitedMs: 1_000 }]);
+  });
+});
+
 describe('a leader', () => {
   it.each<[string, Work, number]>([
     ['is reported if it waits with once()', ({ signal }) => once(signal, 'abort'), 1],
@@ -216,12 +257,7 @@ it.each(['lock', 'election'] as const)(
   'exits 1 s after the Lease of a stuck %s was deleted',
   async (kind) => {
     const { cluster, first } = await working(RUNS[kind], hang, true);
-    cluster.handler.handle({
-      method: 'DELETE',
-      url: '/apis/coordination.k8s.io/v1/namespaces/default/leases/x',
-      headers: { authorization: `Bearer ${cluster.handler.tokens.ofUser('admin')}` },
-      body: '',
-    });
+    editLease(cluster, 'DELETE', 'x');
     await cluster.advance('1m');
     expect(exitsOf(first)).toMatchObject([{ kind, waitedMs: 1_000 }]);
   },
