@@ -1,9 +1,10 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
+// On Windows, kubectl also starts plugins that are batch files. Node's own `spawn` cannot.
+import crossSpawn from 'cross-spawn';
 import type { Clock } from '../../util/clock.ts';
 import type { ObtainedCredentials, CredentialSource } from './credentials.ts';
 import { pem, flag, isFields, configError, text, texts, type Fields } from './kubeconfig-fields.ts';
@@ -50,7 +51,7 @@ export function execPlugin(
   return {
     interactive,
     async obtain() {
-      const plugin = spawn(command, texts(exec.args), {
+      const plugin = crossSpawn.spawn(command, texts(exec.args), {
         env,
         stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
       });

@@ -1,17 +1,51 @@
+import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { leaseNames } from '../../../harness/cluster/helpers.ts';
+import { kubeconfigOf } from '../../../harness/cluster/kubeconfig.ts';
 import { Program } from '../../../harness/process/program.ts';
+import { useDirectory } from '../../support/directory.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { AS_ON_WINDOWS } from '../../support/windows.ts';
 
 const fixture = useFixture();
+const directory = useDirectory();
 
 function start(command: string, ...words: readonly string[]): Program {
   const { environment, namespace } = fixture();
   return Program.start([command, '-n', namespace, ...words], { ...environment, ...AS_ON_WINDOWS });
 }
 
+/** Returns an environment with `npm.cmd`, and a fake cmd.exe that prints its arguments and exits with this code. */
+async function withBatchFile(code: number): Promise<Record<string, string>> {
+  const comspec = directory('cmd.exe');
+  await writeFile(comspec, `#!/bin/sh\necho "$@" >&2\nexit ${String(code)}\n`, { mode: 0o755 });
+  await writeFile(directory('npm.cmd'), '');
+  return { ...AS_ON_WINDOWS, comspec, TEMP: directory(), PATH: directory(), PATHEXT: '.exe;.cmd' };
+}
+
 describe('on Windows', () => {
+  test('dev starts npm.cmd through cmd.exe, and returns its exit code', async () => {
+    const program = Program.start(['dev', '--', 'npm', 'start'], await withBatchFile(3));
+    const { code, errors } = await program.finished;
+    expect(errors).toMatch(/\/c .*npm\.cmd.*start/);
+    expect(code).toBe(3);
+  });
+
+  test('dev reports a command that cmd.exe does not find', async () => {
+    const program = Program.start(['dev', '--', 'missing'], await withBatchFile(1));
+    const { code, errors } = await program.finished;
+    expect(errors).toContain('missing: command not found');
+    expect(code).toBe(127);
+  });
+
+  test('a credential plugin that is a batch file starts through cmd.exe', async () => {
+    const kubeconfig = directory('kubeconfig');
+    const exec = { command: 'npm', args: ['token'] };
+    await writeFile(kubeconfig, kubeconfigOf({ server: fixture().cluster.url }, { exec }));
+    const program = Program.start(['ls', '--kubeconfig', kubeconfig], await withBatchFile(3));
+    expect((await program.finished).errors).toMatch(/\/c .*npm\.cmd.*token/);
+  });
+
   test.each([
     ['exec', []],
     ['elect', []],
