@@ -1,4 +1,4 @@
-# The examples as Pods run them: on the image of leasehold, with clients of PostgreSQL, Redis and Kubernetes.
+# The examples as Pods run them: on the image of leasehold, with clients of PostgreSQL and Redis.
 #   docker build -t registry.example.com/leasehold .
 #   docker build -t registry.example.com/leasehold-examples \
 #     --build-arg LEASEHOLD_IMAGE=registry.example.com/leasehold examples
@@ -7,7 +7,7 @@ ARG LEASEHOLD_IMAGE
 
 FROM ${NODE_IMAGE} AS packages
 WORKDIR /app
-RUN npm init --yes --init-type=module >/dev/null && npm install pg@8 ioredis@6 @kubernetes/client-node@2
+RUN npm init --yes --init-type=module >/dev/null && npm install pg@8 ioredis@6
 
 FROM ${LEASEHOLD_IMAGE}
 COPY --from=packages /app/package.json ./

@@ -12,7 +12,7 @@ spec:
     metadata:
       labels: { app: greetings }
     spec:
-      serviceAccountName: leasehold-example
+      serviceAccountName: greetings
       terminationGracePeriodSeconds: 30 # keep it above exitOnStuckWork in main.ts
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -26,8 +26,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: main
-          image: leasehold-examples
-          args: [run, --, node, examples/controller/main.ts]
+          image: greetings
           # The port opens after the first list. From then on, no probe depends on the API server or on who leads.
           startupProbe:
             httpGet: { port: 8080 }

@@ -15,18 +15,21 @@ const config = new k8s.KubeConfig();
 config.loadFromDefault();
 const api = config.makeApiClient(k8s.CustomObjectsApi);
 
-/** Starts an informer that runs until the process exits. Resolves after its first successful list. */
+/**
+ * Starts an informer that runs until the process exits. Resolves after its first successful list.
+ * Without a namespace, it watches all namespaces.
+ */
 export async function watchGreetings(
-  namespace: string,
+  namespace?: string,
 ): Promise<k8s.Informer<Greeting> & k8s.ObjectCache<Greeting>> {
   const { group, version, plural } = RESOURCE;
-  const path = `/apis/${group}/${version}/namespaces/${namespace}/${plural}`;
+  const scope = namespace ? `/namespaces/${namespace}` : '';
+  const path = `/apis/${group}/${version}${scope}/${plural}`;
   const listed = Promise.withResolvers<undefined>();
   const informer = k8s.makeInformer(config, path, async () => {
-    const list: unknown = await api.listNamespacedCustomObject(
-      { ...RESOURCE, namespace },
-      abortable(),
-    );
+    const list: unknown = namespace
+      ? await api.listNamespacedCustomObject({ ...RESOURCE, namespace }, abortable())
+      : await api.listClusterCustomObject(RESOURCE, abortable());
     listed.resolve(undefined);
     return list as k8s.KubernetesListObject<Greeting>;
   });

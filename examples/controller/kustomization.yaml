@@ -1,12 +1,12 @@
-# kubectl apply -k examples/controller
+# kubectl apply -k .
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: leasehold-examples
+namespace: greetings
 resources:
-  - ../base
+  - namespace.yaml
   - crd.yaml
   - rbac.yaml
   - deployment.yaml
 images:
-  - name: leasehold-examples
-    newName: registry.example.com/leasehold-examples
+  - name: greetings
+    newName: registry.example.com/greetings

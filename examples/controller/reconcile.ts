@@ -4,9 +4,9 @@ import type { Leadership } from 'leasehold';
 import { type Greeting, updateStatus } from './greetings.ts';
 
 export async function reconcile(greeting: Greeting, { signal, fence }: Leadership): Promise<void> {
-  const { name, generation } = greeting.metadata;
+  const { namespace, name, generation } = greeting.metadata;
   const log = (event: string) =>
-    console.log(JSON.stringify({ at: Date.now(), event, name, fence: String(fence) }));
+    console.log(JSON.stringify({ at: Date.now(), event, namespace, name, fence: String(fence) }));
 
   log('reconcile-started');
   try {

@@ -76,3 +76,13 @@ export async function buildExamplesImage(
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
   await builder.build({ tag, directory, arguments: { ...base, LEASEHOLD_IMAGE: projectImage } });
 }
+
+/** Builds the image of a copy of examples/controller. */
+export async function buildControllerImage(
+  builder: Builder,
+  tag: string,
+  directory: string,
+): Promise<void> {
+  const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
+  await builder.build({ tag, directory, arguments: base });
+}

@@ -1,22 +1,21 @@
 /** Carries out docs/guides/controller.md. The test has its own cluster, because it stops the API server. */
 import { execFile } from 'node:child_process';
-import { cp, mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, test } from 'vitest';
 import type { Greeting } from '../../examples/controller/greetings.ts';
-import { readPage } from '../../harness/docs/tables.ts';
-import { root } from '../../harness/helm/helm.ts';
 import { findDaemonlessBuilder } from '../../harness/image/builder.ts';
-import { buildExamplesImage } from '../../harness/image/project.ts';
+import { buildControllerImage } from '../../harness/image/project.ts';
 import { type LocalNode, startNodes } from '../../harness/node/node.ts';
 import { type Line, lineOf } from '../../harness/pods/pod-logs.ts';
 import { surroundings } from '../../harness/pods/surroundings.ts';
 import { World } from '../../harness/pods/world.ts';
+import { copyController, guideSection } from '../support/copied-controller.ts';
 import { expectDisjoint, type Turn } from './succession.ts';
 
-const IMAGE = 'leasehold.test/examples:e2e';
+const IMAGE = 'leasehold.test/greetings:e2e';
 const API = '/apis/example.com/v1';
 const BATCH_SIZE = 20;
 
@@ -25,16 +24,17 @@ test(
   { timeout: 1_200_000 },
   async () => {
     const { node: _, ...environment } = await surroundings();
-    await using clone = await mkdtempDisposable(join(tmpdir(), 'leasehold-controller-'));
-    const archive = await prepareExamples(clone.path, environment.image);
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-controller-'));
+    const copy = await copyController(directory.path);
+    const archive = await buildImage(copy);
     await using running = await startNodes({ archives: [archive] });
     const { kubeconfigPath: kubeconfig, apiServers } = running.cluster;
-    const world = await World.create({ ...environment, kubeconfig }, 'leasehold-examples');
+    const world = await World.create({ ...environment, kubeconfig }, 'greetings');
     onTestFailed(() => console.error(world.logs.text()));
     using cleanup = new DisposableStack();
     cleanup.defer(() => world.logs.end());
 
-    await runSection(world, clone.path, 'Deploy it');
+    await runSection(world, copy, 'Deploy it');
 
     for (const kill of ['killSupervised', 'killContainer'] as const) {
       await expectRecovery(world, async (leader) => {
@@ -45,7 +45,7 @@ test(
     await expectRecovery(world, async () => {
       const old = await world.pods('greetings');
       await whileBusy(world, async () => {
-        await runSection(world, clone.path, 'Change the leader');
+        await runSection(world, copy, 'Change the leader');
         await world.kubectl('wait', 'pod', ...old, '--for=delete', '--timeout=240s');
       });
     });
@@ -71,18 +71,17 @@ test(
     expect(turns.length, 'the first term, and one after each fault').toBeGreaterThanOrEqual(5);
     expectDisjoint(turns);
 
-    await runSection(world, clone.path, 'Clean up');
+    await runSection(world, copy, 'Clean up');
   },
 );
 
-/** Builds the image and names it in a copy of the examples, as examples/README.md says. Returns its archive. */
-async function prepareExamples(clone: string, projectImage: string): Promise<string> {
-  await cp(join(root, 'examples'), join(clone, 'examples'), { recursive: true });
-  const file = join(clone, 'examples/controller/kustomization.yaml');
+/** Builds the image of the copy and names it in the kustomization, as the guide says. Returns its archive. */
+async function buildImage(copy: string): Promise<string> {
+  const file = join(copy, 'kustomization.yaml');
   await writeFile(file, (await readFile(file, 'utf8')).replace(/newName: .*/, `newName: ${IMAGE}`));
   const builder = await findDaemonlessBuilder();
-  await buildExamplesImage(builder, IMAGE, projectImage);
-  const archive = join(clone, 'examples.tar');
+  await buildControllerImage(builder, IMAGE, copy);
+  const archive = join(copy, 'image.tar');
   await builder.save(IMAGE, archive);
   return archive;
 }
@@ -90,9 +89,7 @@ async function prepareExamples(clone: string, projectImage: string): Promise<str
 /** Runs the commands under a heading of the guide, and expects the output that the guide shows. */
 async function runSection(world: World, cwd: string, heading: string): Promise<void> {
   const { kubectl, kubeconfig } = world.surroundings;
-  const sections = readPage('docs/guides/controller.md').split(/^## /m);
-  const section = sections.find((text) => text.startsWith(heading)) ?? '';
-  const commands = [...section.matchAll(/^\$ kubectl (.*)\n([^$`]*)/gm)];
+  const commands = [...guideSection(heading).matchAll(/^\$ kubectl (.*)\n([^$`]*)/gm)];
   expect(commands, heading).not.toEqual([]);
   const options = { cwd, env: { ...process.env, KUBECONFIG: kubeconfig }, timeout: 240_000 };
   for (const [, args = '', output = ''] of commands) {

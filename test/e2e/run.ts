@@ -109,7 +109,7 @@ async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
   if (!hasLocalNode)
     vitestArgs.push(
       '--exclude',
-      '**/{alive,controller.long}.test.ts',
+      '**/{alive,controller.long,examples-image.long}.test.ts',
       '--exclude',
       '**/{node-failures,release}/*',
     );
