@@ -30,7 +30,7 @@ export interface ManagedFields extends Wire<V1ManagedFieldsEntry> {
 
 export const LEASE_API_VERSION = 'coordination.k8s.io/v1';
 
-/** The labels and annotations of leasehold; see `docs/protocol.md`. */
+/** The labels and annotations of leasehold; see `docs/reference/labels.md`. */
 export const ROLE_LABEL = 'leasehold.dev/role';
 export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';

@@ -81,8 +81,8 @@ export function isAbandoned(session: SessionState, attempt: string): boolean {
 }
 
 /**
- * Returns how long it can take to see a renewal of a live session. That is the longest possible renewal interval (TTL /
- * 3) plus an allowance for delays (TTL / 10).
+ * Returns how long it can take to see a renewal of a live session. That is the longest possible renewal interval
+ * (TTL / 3) plus an allowance for delays (TTL / 10).
  */
 export function observationTime(session: PresentSession): number {
   return session.ttl / 3 + session.ttl / 10;

@@ -91,6 +91,6 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
  * ```
  */
 export function untilAborted(signal: AbortSignal): Promise<void> {
-  // This is no property of a hold, so it works with every signal, and a lock that does not use it pays nothing.
+  // Unlike a property of a hold, a function works with every signal, and costs nothing where it is not used.
   return firstAbort(signal);
 }

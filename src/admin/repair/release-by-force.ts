@@ -157,8 +157,8 @@ async function hasRevived(casContext: CasContext, { entry, session }: Holder): P
 }
 
 /**
- * Whether the session has missed a renewal. A live process renews at least three times per TTL, and this check allows 2
- * s of tolerance.
+ * Whether the session has missed a renewal. A live process renews at least three times per TTL, and this check allows
+ * 2 s of tolerance.
  */
 export function isSilent(session: PresentSession): boolean {
   return session.renewedAgo !== undefined && session.renewedAgo > session.ttl / 3 + 2_000;
