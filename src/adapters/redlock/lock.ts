@@ -1,6 +1,6 @@
 import { reasonOf } from '../../util/abort.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { HeldAll } from '../../primitives/lock/held-all.ts';
+import type { HeldAll, HoldAll } from '../../primitives/lock/held-all.ts';
 import type { ExecutionStats } from './errors.ts';
 import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';
@@ -68,13 +68,13 @@ export class HeldResources {
 
   /**
    * @param duration - milliseconds after which the locks are released; undefined for no limit
-   * @param onLost - called when the locks are lost or the client closes
+   * @param onAbort - called when the locks are lost, the client closes, or the routine of `using()` throws
    */
   constructor(
     held: HeldAll,
     clock: Clock,
     duration: number | undefined,
-    onLost: (reason: Error) => void,
+    onAbort: (reason: Error) => void,
   ) {
     this.#held = held;
     this.#clock = clock;
@@ -83,10 +83,16 @@ export class HeldResources {
     const { signal } = held;
     const end = (): void => {
       this.#cancelExpiry();
-      onLost(reasonOf(signal));
+      onAbort(reasonOf(signal));
     };
     if (signal.aborted) end();
     else signal.addEventListener('abort', end, { once: true });
+  }
+
+  get isLost(): boolean {
+    // No `instanceof`, because the client may come from another copy of leasehold.
+    const { holds } = this.#held as HoldAll<string>;
+    return holds.some((one) => 'loss' in one && one.loss !== undefined);
   }
 
   /** The time until which the locks stay exclusive if no further renewal succeeds, in milliseconds since the epoch. */

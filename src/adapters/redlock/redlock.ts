@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import type { Leasehold } from '../../client/leasehold.ts';
 import { isError, isLeaseholdError } from '../../util/errors.ts';
-import { resultOf, type Ended } from '../../util/work-result.ts';
+import type { Ended } from '../../util/work-result.ts';
 import type { HeldAll } from '../../primitives/lock/held-all.ts';
 import type { LockAll } from '../../primitives/lock/lock-all.ts';
 import { outsideOfHolds } from '../../primitives/lock/run-inside.ts';
@@ -127,7 +127,8 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Keeps the resources locked while `routine` runs, without a time limit.
+   * Keeps the resources locked while `routine` runs, without a time limit. If `routine` throws, its signal aborts before
+   * the release.
    *
    * @returns the result of `routine`
    * @throws the error of `routine`; ExecutionError if the lock cannot be acquired, or is lost while `routine` runs
@@ -151,31 +152,32 @@ export class Redlock extends EventEmitter {
     if (typeof routine !== 'function') throw new TypeError('using() needs a routine to run');
     const controller = new AbortController();
     const signal: RedlockAbortSignal = controller.signal;
-    const onLost = (reason: Error): void => {
-      const failure = this.#failure(resources, reason);
-      signal.error = failure;
+    const onAbort = (reason: Error): void => {
+      // `ABORTED` means that the routine has thrown, which is no failure of the lock.
+      const hasThrown = isLeaseholdError(reason, 'ABORTED');
+      const failure = hasThrown ? undefined : this.#failure(resources, reason);
+      signal.error = failure ?? reason;
       // Abort before emitting the event, because a listener may throw.
       controller.abort();
-      this.#emitFailure(failure);
+      if (failure) this.#emitFailure(failure);
     };
-    const result: PromiseWithResolvers<T> = Promise.withResolvers();
     const locks = this.#client.lockAll(resources);
+    let holding: HeldResources | undefined;
     try {
-      await locks.runHolding(
+      return await locks.runHolding(
         () => this.#acquireAll(locks, settings),
-        async (held) => {
-          const holding = new HeldResources(held, this.#client.clock, undefined, onLost);
+        (held) => {
+          holding = new HeldResources(held, this.#client.clock, undefined, onAbort);
           const lock = this.#createLock(holding, { resources, duration, settings });
-          result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
-          // Wait for the routine to end, but ignore its error here. If the lock was lost, the caller must get the error
-          // about the lost lock. Otherwise the `return` below passes on the routine's result or error.
-          await result.promise.catch(() => undefined);
+          return routine(signal, { lock, extensions: 0 });
         },
       );
     } catch (error) {
-      throw signal.error ?? this.#emitFailure(this.#failure(resources, error));
+      if (!holding) throw this.#emitFailure(this.#failure(resources, error));
+      // As in redlock, a loss takes precedence over the error of the routine.
+      if (holding.isLost && signal.error instanceof ExecutionError) throw signal.error;
+      throw error;
     }
-    return result.promise;
   }
 
   async #acquireAll(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {

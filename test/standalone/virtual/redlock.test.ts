@@ -243,6 +243,35 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
+  it('aborts the signal before the release if the routine throws, and emits no error', async () => {
+    const mistake = new Error('a mistake');
+    const aborted = vi.fn();
+    const thrown = a.redlock.using(['x', 'y'], 1_000, (signal) => {
+      signal.addEventListener('abort', () => {
+        aborted(cluster.holders('y'), signal.error?.cause);
+      });
+      return Promise.reject(mistake);
+    });
+    expect(await rejection(thrown)).toBe(mistake);
+    expect(aborted).toHaveBeenCalledExactlyOnceWith(['a'], mistake);
+    expect(a.errors).toEqual([]);
+  });
+
+  it.each([
+    ['a loss', 'ExecutionError', () => a.process.disconnect()],
+    ['quit()', 'RangeError', () => void a.redlock.quit()],
+  ])('if the routine throws a RangeError after %s, rejects with %s', async (_, name, end) => {
+    const thrown = rejection(
+      a.redlock.using(['x'], 1_000, async (signal) => {
+        await new Promise((resolve) => signal.addEventListener('abort', resolve));
+        throw new RangeError('stopped');
+      }),
+    );
+    await cluster.advance(0);
+    end();
+    expect(await cluster.settled(thrown)).toMatchObject({ name });
+  });
+
   it('allows a routine to call using() for the same lock without awaiting the result', async () => {
     const { redlock } = a;
     const next = await redlock.using(['x'], 1_000, async () => {
