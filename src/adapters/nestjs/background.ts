@@ -6,7 +6,9 @@ import {
   type Leasehold,
   type ScheduledRun,
 } from '../../index.ts';
-import { runWithHold } from './current-hold.ts';
+import { linked, unlessAborted } from '../../util/abort.ts';
+import { WorkScope } from '../../util/work-scope.ts';
+import { enclosingCalls, runWithHold, scopedHold } from './current-hold.ts';
 import {
   Declarations,
   observeInstances,
@@ -36,6 +38,8 @@ export class Background implements OnApplicationShutdown {
   readonly #stop = new AbortController();
   readonly #running = new Map<string, Promise<void>>();
   readonly #terms = new Map<string, Term>();
+  readonly #warnedJobs = new Set<string>();
+  #nextTerm: PromiseWithResolvers<void> = Promise.withResolvers();
 
   /** @param stopTimeoutMs - how long the application waits for jobs and leaders on shutdown */
   constructor(leasehold: Leasehold, modules: ModulesContainer, stopTimeoutMs: number | undefined) {
@@ -79,19 +83,39 @@ export class Background implements OnApplicationShutdown {
   }
 
   /** Runs `work` if this process is the leader. Leadership is not handed over until `work` has finished. */
-  async whileLeading(
-    election: string,
-    work: (leadership: Leadership) => Promise<unknown>,
-  ): Promise<void> {
-    const term = this.#terms.get(election);
-    if (!term?.leadership.valid || term.leadership.signal.aborted) return;
-    const call = work(term.leadership);
+  async whileLeading(election: string, work: () => Promise<unknown>): Promise<void> {
+    const term = this.#activeTerm(election);
+    if (!term) {
+      this.#warnIfInJob(election);
+      return;
+    }
+    const { leadership } = term;
+    // Each call has its own scope, so that its error aborts neither the term nor other calls.
+    const scope = new WorkScope(leadership, [leadership]);
+    const call = scope.run(() =>
+      runWithHold(scopedHold(leadership, scope), enclosingCalls(), work),
+    );
     term.calls.add(call);
     try {
       await call;
     } finally {
       term.calls.delete(call);
     }
+  }
+
+  #activeTerm(election: string): Term | undefined {
+    const term = this.#terms.get(election);
+    return term?.leadership.valid && !term.leadership.signal.aborted ? term : undefined;
+  }
+
+  /** Only warns, because the skipped call may be an optional part of the job. */
+  #warnIfInJob(election: string): void {
+    const run = enclosingCalls().find(({ hold }) => 'tick' in hold)?.hold;
+    if (!run || run.signal.aborted || this.#warnedJobs.has(run.name)) return;
+    this.#warnedJobs.add(run.name);
+    this.#logger.warn(
+      `job ${run.name} has called a @LeaderOnly method, which did nothing because this process is not the leader: add @LeaderOnly('${election}') to the @Scheduled method, so that the leader runs each tick`,
+    );
   }
 
   #startAll(declarations: readonly BackgroundTask[]): void {
@@ -104,19 +128,38 @@ export class Background implements OnApplicationShutdown {
     for (const [label, task] of tasks) this.#runWithRestart(label, task);
   }
 
-  #jobTask({ name, options, instance, key }: JobMethod): [string, Task] {
+  #jobTask({ name, options, instance, key, elections }: JobMethod): [string, Task] {
     const job = this.leasehold.job(name, options);
     const work = async (run: ScheduledRun): Promise<unknown> => {
       try {
         const method = Reflect.get(instance, key) as (run: ScheduledRun) => unknown;
-        return await runWithHold(run, () => method.call(instance, run));
+        return await runWithHold(run, [], () => method.call(instance, run));
       } catch (error) {
         // Log the error here, because the client's `run-failed` event has no stack trace.
         this.#logger.error(error);
         throw error;
       }
     };
-    return [`job ${name}`, (signal) => job.run(work, { signal })];
+    const task: Task = (signal) => job.run(work, { signal });
+    // A process that does not lead would take a tick, skip the method, and record the tick as done.
+    return [`job ${name}`, elections.reduce((inner, one) => this.#inEachTerm(one, inner), task)];
+  }
+
+  /** Returns a task that runs `task` whenever this process leads the election, and aborts it at the end of each term. */
+  #inEachTerm(election: string, task: Task): Task {
+    return async (stop) => {
+      while (!stop.aborted) {
+        const term = this.#activeTerm(election);
+        if (!term) {
+          await unlessAborted(this.#nextTerm.promise, stop);
+          continue;
+        }
+        const { signal, unlink } = linked([stop, term.leadership.signal]);
+        await task(signal).finally(unlink);
+        // The task ends by itself when the client closes.
+        if (!signal.aborted) return;
+      }
+    };
   }
 
   #electionTask(name: string): [string, Task] {
@@ -124,6 +167,8 @@ export class Background implements OnApplicationShutdown {
     const lead = async (leadership: Leadership): Promise<void> => {
       const term = { leadership, calls: new Set<Promise<unknown>>() };
       this.#terms.set(name, term);
+      this.#nextTerm.resolve();
+      this.#nextTerm = Promise.withResolvers();
       await aborted(leadership.signal);
       await Promise.allSettled(term.calls);
     };

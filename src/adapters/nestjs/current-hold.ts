@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LeaseholdError } from '../../index.ts';
+import { WorkScope } from '../../util/work-scope.ts';
 
 /** The lock, leadership or job run that protects the current call of a decorated method. */
 export interface Hold {
@@ -10,27 +11,80 @@ export interface Hold {
    * than the highest token it has seen.
    */
   readonly fence: bigint;
-  /** Whether this process still holds the lock, leadership or run, according to its own clock. */
+  /** Whether this process still has this hold and those of the enclosing methods, according to its own clock. */
   readonly valid: boolean;
-  /** Aborts when the method has to stop. */
+  /** Aborts when the method or an enclosing method has to stop, or has thrown. */
   readonly signal: AbortSignal;
 }
 
-const current = new AsyncLocalStorage<Hold>();
+/** One call of a method, under one of its decorators. */
+export interface DecoratedCall {
+  readonly hold: Hold;
+  readonly scope: WorkScope;
+  /** Whether the method has returned while it had its hold. Calls that it did not await then continue on their own. */
+  hasSucceeded: boolean;
+}
 
-/** Runs `work` in an async context in which {@link currentHold} returns `hold`. */
-export function runWithHold<T>(hold: Hold, work: () => T): T {
-  return current.run(hold, work);
+const current = new AsyncLocalStorage<{
+  readonly calls: readonly DecoratedCall[];
+  readonly combined: Hold;
+}>();
+
+/** Returns the enclosing calls that still run. A timer inherits the async context of a call that may have ended. */
+export function enclosingCalls(): readonly DecoratedCall[] {
+  return current.getStore()?.calls.filter(({ scope }) => scope.isRunning) ?? [];
+}
+
+/**
+ * Runs `work` in an async context in which {@link currentHold} returns `hold`, combined with the holds of `outer`.
+ *
+ * @param outer - the enclosing calls at the time of the call, before any wait for `hold`
+ * @throws LeaseholdError `LOST` if an enclosing call has lost its hold, because `work` could otherwise write stale data
+ *   with a new fencing token
+ */
+export async function runWithHold<T>(
+  hold: Hold,
+  outer: readonly DecoratedCall[],
+  work: () => T | Promise<T>,
+): Promise<T> {
+  const lost = outer.find((one) => one.scope.isRunning && !one.hold.valid)?.hold;
+  if (lost) {
+    const message = `the method under ${hold.name} was not started, because the enclosing hold of ${lost.name} was lost; stop the work`;
+    throw new LeaseholdError('LOST', message, { cause: lost.signal.reason });
+  }
+  const scope = new WorkScope(hold, [hold, ...outer.map((one) => one.hold)]);
+  const call: DecoratedCall = { hold, scope, hasSucceeded: false };
+  const combined = outer.length === 0 ? hold : scopedHold(hold, scope, outer);
+  const result = await current.run({ calls: [...outer, call], combined }, () => scope.run(work));
+  call.hasSucceeded = hold.valid;
+  return result;
+}
+
+/** Returns a view of `hold` that has the signal of `scope`, and is valid only with the holds of `outer`. */
+export function scopedHold(
+  hold: Hold,
+  scope: WorkScope,
+  outer: readonly DecoratedCall[] = [],
+): Hold {
+  // A proxy keeps the other members live, such as `validFor`.
+  return new Proxy(hold, {
+    get(_, key): unknown {
+      if (key === 'signal') return scope.signal;
+      if (key !== 'valid') return Reflect.get(hold, key);
+      return hold.valid && outer.every((one) => one.hasSucceeded || one.hold.valid);
+    },
+  });
 }
 
 /**
  * Returns the lock, leadership or job run that protects the current method. The method must be decorated with
- * `@Locked`, `@LeaderOnly` or `@Scheduled`. In nested calls, the innermost decorated method counts.
+ * `@Locked`, `@LeaderOnly` or `@Scheduled`. With stacked decorators or nested calls, `name` and `fence` are those of
+ * the innermost hold, and `signal` and `valid` cover all holds.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` outside of such a method
  */
 export function currentHold(): Hold {
-  const hold = current.getStore();
+  const hold = current.getStore()?.combined;
   if (hold) return hold;
   throw new LeaseholdError(
     'INVALID_ARGUMENT',

@@ -21,6 +21,8 @@ type Declaration = JobDeclaration | ElectionDeclaration;
 export interface JobMethod extends JobDeclaration {
   readonly instance: object;
   readonly key: string | symbol;
+  /** The elections of `@LeaderOnly` on the same method. */
+  readonly elections: readonly string[];
 }
 
 /** A job or election to run in the background. */
@@ -127,7 +129,8 @@ export class Declarations {
     instance: object | undefined,
   ): Generator<BackgroundTask> {
     if (typeof prototype === 'object' && prototype) this.#prototypes.add(prototype);
-    for (const [key, declaration] of declarationsOf(prototype)) {
+    const declarations = [...declarationsOf(prototype)];
+    for (const [key, declaration] of declarations) {
       if (declaration.kind === 'election') {
         yield declaration;
         continue;
@@ -146,7 +149,10 @@ export class Declarations {
       if (known && !isSame) {
         throw invalidJob('another method has the same job name, and only one of them would run');
       }
-      const job = { ...declaration, instance, key };
+      const elections = declarations
+        .filter(([method, { kind }]) => method === key && kind === 'election')
+        .map(([, election]) => election.name);
+      const job = { ...declaration, instance, key, elections };
       this.#jobs.set(name, job);
       yield job;
     }

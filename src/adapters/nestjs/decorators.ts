@@ -8,7 +8,7 @@ import {
   type ScheduledRun,
 } from '../../index.ts';
 import { Background } from './background.ts';
-import { runWithHold } from './current-hold.ts';
+import { enclosingCalls, runWithHold } from './current-hold.ts';
 import { addDeclaration } from './declarations.ts';
 import { compileNameTemplate } from './lock-name.ts';
 
@@ -48,7 +48,8 @@ export function Locked<Args extends readonly unknown[] = []>(
         : (args: readonly unknown[]) => name(...(args as Args));
     wrapMethod(target, key, descriptor, ({ leasehold }, args, call) => {
       const lock = leasehold.lock(nameOf(args), lockDelay === undefined ? {} : { lockDelay });
-      return lock.run((held) => runWithHold(held, call), options);
+      const outer = enclosingCalls();
+      return lock.run((held) => runWithHold(held, outer, call), options);
     });
   };
 }
@@ -68,7 +69,7 @@ export function LeaderOnly(
 ): MethodDecoratorOf<[], void> {
   return (target, key, descriptor) => {
     wrapMethod(target, key, descriptor, async (background, _, call) => {
-      await background.whileLeading(election, (leadership) => runWithHold(leadership, call));
+      await background.whileLeading(election, call);
     });
     addDeclaration(target, key, { kind: 'election', name: election, options });
   };
@@ -76,7 +77,8 @@ export function LeaderOnly(
 
 /**
  * Calls the method at each tick, in only one of the processes. Replaces `@Cron` of `@nestjs/schedule`. If the method
- * fails, the error is logged, and the job continues at the next tick.
+ * fails, the error is logged, and the job continues at the next tick. With {@link LeaderOnly} on the same method, only
+ * the leader runs the job.
  *
  * @param name - the name of the job, the same in all replicas and unique in the namespace
  * @param options - see {@link Leasehold.job}

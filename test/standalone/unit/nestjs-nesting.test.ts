@@ -1,0 +1,185 @@
+import 'reflect-metadata';
+import { Logger } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  currentHold,
+  LeaderOnly,
+  LeaseholdModule,
+  Locked,
+  Scheduled,
+  type Hold,
+} from '../../../src/adapters/nestjs/index.ts';
+import { untilAborted } from '../../../src/index.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+
+type Work = () => unknown;
+
+const JOB = { every: '1m', atMost: '10s' } as const;
+
+let cluster: TestCluster;
+let holds: Hold[];
+
+beforeEach(() => {
+  cluster = new TestCluster();
+  holds = [];
+});
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function start<T>(name: string, provider: new () => T) {
+  const process = cluster.process(name);
+  const imports = [LeaseholdModule.forClient(process.leasehold)];
+  const app = await Test.createTestingModule({ imports, providers: [provider] }).compile();
+  await app.init();
+  await cluster.advance('1s');
+  return { process, app, service: app.get<T>(provider) };
+}
+
+async function untilStopped(): Promise<void> {
+  holds.push(currentHold());
+  await untilAborted(currentHold().signal);
+}
+
+const outcomeOf = (call: Promise<void>): Promise<unknown> => call.catch((error: unknown) => error);
+
+class Service {
+  @LeaderOnly('leader')
+  async leading(work: Work): Promise<void> {
+    await work();
+  }
+
+  @Locked('outer', { atMost: '5s' })
+  async expiring(work: Work): Promise<void> {
+    await work();
+  }
+
+  @Locked('inner')
+  async locked(work: Work): Promise<void> {
+    await work();
+  }
+
+  @LeaderOnly('leader')
+  @Locked('inner')
+  async stacked(work: Work): Promise<void> {
+    await work();
+  }
+}
+
+describe('stacked and nested decorators', () => {
+  it('abort a @Locked method when the enclosing term has to end', async () => {
+    const { service, app } = await start('a', Service);
+    void service.stacked(untilStopped);
+    await cluster.advance('1s');
+    expect(holds[0]?.name).toBe('inner');
+    expect(holds[0]?.signal.aborted).toBe(false);
+    await cluster.settled(app.close());
+    expect(holds[0]?.signal.reason).toMatchObject({ code: 'ABORTED' });
+  });
+
+  it.each(['locked', 'leading', 'stacked'] as const)(
+    'report the expiry of an outer lock inside the method %s',
+    async (method) => {
+      const { service } = await start('a', Service);
+      const seen: boolean[] = [];
+      const call = service.expiring(() =>
+        service[method](async () => {
+          seen.push(currentHold().valid);
+          await untilStopped();
+          seen.push(currentHold().valid);
+        }),
+      );
+      expect(await cluster.settled(outcomeOf(call))).toMatchObject({ code: 'EXPIRED' });
+      expect(seen).toEqual([true, false]);
+    },
+  );
+
+  it('do not start a method if the outer hold was lost during the wait for its lock', async () => {
+    const { service } = await start('a', Service);
+    await cluster.process('b').leasehold.lock('inner').acquire({ atMost: '10s' });
+    const work = vi.fn();
+    const call = service.expiring(() => service.locked(work));
+    expect(await cluster.settled(outcomeOf(call))).toMatchObject({ code: 'LOST' });
+    expect(work).not.toHaveBeenCalled();
+    expect(cluster.holders('inner')).toEqual([]);
+  });
+
+  it('let a call continue under its own lock after the outer method has returned', async () => {
+    const { service } = await start('a', Service);
+    await service.expiring(() => void outcomeOf(service.locked(untilStopped)));
+    await cluster.advance('10s');
+    expect([holds[0]?.valid, holds[0]?.signal.aborted]).toEqual([true, false]);
+  });
+});
+
+it('a @LeaderOnly call that throws aborts its own work, but not the term or other calls', async () => {
+  const { service } = await start('a', Service);
+  const mistake = new Error('a mistake');
+  void service.leading(untilStopped);
+  const call = service.leading(() =>
+    Promise.all([untilStopped(), service.locked(untilStopped), Promise.reject(mistake)]),
+  );
+  expect(await outcomeOf(call)).toBe(mistake);
+  await cluster.advance('1s');
+  expect(holds.map(({ signal }) => signal.aborted)).toEqual([false, true, true]);
+  expect(cluster.leader('leader')).toBe('a');
+});
+
+describe('@Scheduled with @LeaderOnly', () => {
+  class Reports {
+    runs = 0;
+
+    @LeaderOnly('leader')
+    async send(): Promise<void> {
+      this.runs += await Promise.resolve(1);
+    }
+  }
+  class ScheduledFirst extends Reports {
+    @Scheduled('report', JOB)
+    @LeaderOnly('leader')
+    async tick(): Promise<void> {
+      await this.send();
+    }
+  }
+  class LeaderFirst extends Reports {
+    @LeaderOnly('leader')
+    @Scheduled('report', JOB)
+    async tick(): Promise<void> {
+      await this.send();
+    }
+  }
+
+  it.each([ScheduledFirst, LeaderFirst])(
+    'runs every tick in the leader, across changes of leader (order %#)',
+    async (provider) => {
+      const [a, b] = [await start('a', provider), await start('b', provider)];
+      await cluster.advance('10m');
+      expect([a.service.runs, b.service.runs]).toEqual([10, 0]);
+      await cluster.settled(a.process.leasehold.election('leader').resign());
+      await cluster.advance('10m');
+      expect([a.service.runs, b.service.runs]).toEqual([10, 10]);
+      await cluster.settled(b.app.close());
+      await cluster.advance('10m');
+      expect([a.service.runs, b.service.runs]).toEqual([20, 10]);
+    },
+  );
+
+  it('warns once if a job calls a @LeaderOnly method in a process that does not lead', async () => {
+    const warn = vi.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
+    class Indirect extends Reports {
+      @Scheduled('report', JOB)
+      async tick(): Promise<void> {
+        await this.send();
+      }
+    }
+    await start('a', Reports);
+    await start('b', Indirect);
+    await cluster.advance('3m');
+    expect(warn).toHaveBeenCalledExactlyOnceWith(
+      expect.stringContaining("add @LeaderOnly('leader') to the @Scheduled method"),
+    );
+  });
+});
