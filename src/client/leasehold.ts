@@ -65,6 +65,8 @@ export class Leasehold implements AsyncDisposable {
   readonly identity: string;
   /** @internal */
   readonly clock: Clock;
+  /** @internal Called at each request to close, before any hold is aborted. */
+  readonly closeListeners = new Set<(cause: 'call' | 'signal') => void>();
   /** @internal Other requests of this process can share it, to learn of outages and dead connections. */
   readonly breaker: CircuitBreaker;
   /** The sessions that this process uses as a client of lock servers. */
@@ -342,6 +344,12 @@ export class Leasehold implements AsyncDisposable {
    * that await `close()`. So exit the process only after `run()` has returned.
    */
   close(): Promise<void> {
+    return this.closeBy('call');
+  }
+
+  /** @internal Like {@link close}. After a signal, the application may not have stopped its work yet. */
+  closeBy(cause: 'call' | 'signal'): Promise<void> {
+    for (const listener of this.closeListeners) listener(cause);
     if (!this.#closing) {
       const closed: PromiseWithResolvers<void> = Promise.withResolvers();
       // Set this before any listener is notified, because listeners may call `close()`, too.

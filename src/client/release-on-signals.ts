@@ -52,14 +52,14 @@ let firstSignalAt = 0;
  * @param unlessHandled - whether to ignore a signal for which the application has a listener
  */
 export function releaseOnSignals(
-  leasehold: Client & Partial<Pick<Leasehold, 'isUsingLeases'>>,
+  leasehold: Client & Partial<Pick<Leasehold, 'isUsingLeases' | 'closeBy'>>,
   signals: readonly EndingSignal[],
   unlessHandled = false,
 ): () => void {
   // Call `close()` outside of any `run()` async context. The signal handler may have inherited the context of a `run()`
   // callback. In that context, `close()` would not wait for the callback.
   const close = (): Promise<void> => {
-    const closed = outsideOfWork(() => leasehold.close());
+    const closed = outsideOfWork(() => leasehold.closeBy?.('signal') ?? leasehold.close());
     warnIfInterrupted(closed, () => leasehold.isUsingLeases?.() === true);
     return closed;
   };
