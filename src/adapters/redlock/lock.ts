@@ -1,6 +1,8 @@
+import type { Leasehold } from '../../client/leasehold.ts';
 import { reasonOf } from '../../util/abort.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { HeldAll, HoldAll } from '../../primitives/lock/held-all.ts';
+import type { LockAll } from '../../primitives/lock/lock-all.ts';
 import type { ExecutionStats } from './errors.ts';
 import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';
@@ -65,6 +67,9 @@ export class HeldResources {
   readonly #held: HeldAll;
   readonly #clock: Clock;
   #cancelExpiry: () => void = () => undefined;
+  #stopListening: () => void = () => undefined;
+  /** Set when a signal closes the client, and resolved at the release. */
+  #drain: PromiseWithResolvers<void> | undefined;
 
   /**
    * @param duration - milliseconds after which the locks are released; undefined for no limit
@@ -82,11 +87,15 @@ export class HeldResources {
     if (duration !== undefined) this.extend(duration);
     const { signal } = held;
     const end = (): void => {
-      this.#cancelExpiry();
+      if (!this.#drain) this.#cleanUp();
       onAbort(reasonOf(signal));
     };
     if (signal.aborted) end();
     else signal.addEventListener('abort', end, { once: true });
+  }
+
+  get isDraining(): boolean {
+    return this.#drain !== undefined;
   }
 
   get isLost(): boolean {
@@ -101,18 +110,50 @@ export class HeldResources {
     return validFor === 0 ? 0 : Math.floor(this.#clock.wall() + validFor);
   }
 
+  /**
+   * Makes a shutdown by signal wait for the release or the expiry, because a redlock `Lock` has no abort signal that
+   * could stop its work. An explicit `close()` does not wait: its caller may be the holder.
+   */
+  keepOnSignals({ closeListeners }: Leasehold, locks: LockAll): void {
+    if (this.#held.signal.aborted) return;
+    const onClose = (cause: 'call' | 'signal'): void => {
+      if (cause === 'call') {
+        if (this.#drain) void this.release();
+        return;
+      }
+      this.#drain ??= Promise.withResolvers();
+      const { promise } = this.#drain;
+      // The client keeps the locks of a running callback, and names them if it waits for long. A loss is not
+      // reported here: `release()` reports it.
+      locks
+        .runHolding(
+          () => Promise.resolve(this.#held),
+          () => promise,
+        )
+        .catch(() => undefined);
+    };
+    closeListeners.add(onClose);
+    this.#stopListening = () => closeListeners.delete(onClose);
+  }
+
   /** Sets the expiry to `duration` from now. Does nothing if there is no expiry. */
   extend(duration: number): void {
     if (!this.hasExpiry) return;
     this.#cancelExpiry();
-    this.#cancelExpiry = this.#clock.schedule(duration, () => void this.#held.release());
+    this.#cancelExpiry = this.#clock.schedule(duration, () => void this.release());
   }
 
   /** Releases the locks. Resolves with false if they were no longer held. */
   async release(): Promise<boolean> {
     const wasHeld = this.#held.valid;
-    this.#cancelExpiry();
+    this.#cleanUp();
     await this.#held.release();
     return wasHeld;
+  }
+
+  #cleanUp(): void {
+    this.#cancelExpiry();
+    this.#stopListening();
+    this.#drain?.resolve();
   }
 }

@@ -92,6 +92,7 @@ export class Redlock extends EventEmitter {
     const holding = new HeldResources(held, this.#client.clock, duration, (reason) => {
       this.emit('error', reason);
     });
+    holding.keepOnSignals(this.#client, locks);
     return this.#createLock(holding, { resources, duration, settings });
   }
 
@@ -112,13 +113,19 @@ export class Redlock extends EventEmitter {
    * Keeps the resources locked for `duration` milliseconds from now. Sends no request. Use the returned lock
    * afterwards.
    *
-   * @throws ExecutionError if they are no longer held
+   * @throws ExecutionError if they are no longer held, or if a signal is closing the client of a lock from `acquire`
    */
   async extend(existing: Lock, duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
     const holding = resourcesByLock.get(existing);
     if (!holding || existing.expiration < this.#client.clock.wall()) {
       throw new ExecutionError('Cannot extend an already-expired lock.', []);
+    }
+    if (holding.isDraining) {
+      throw new ExecutionError(
+        'Cannot extend a lock during shutdown: stop the work and release the lock.',
+        [],
+      );
     }
     holding.extend(duration);
     existing.expiration = 0;
