@@ -2,6 +2,9 @@ import type { Readable } from 'node:stream';
 import { builtins } from './builtins.ts';
 import { invalid } from './errors.ts';
 
+/** Identifies the class `Observable` of RxJS without importing it. */
+const OBSERVABLE_METHODS = ['subscribe', 'pipe', 'forEach', '_subscribe'];
+
 /** The text that appears in the compiler error if a callback ("work") returns a generator. */
 type ReadInside = 'this is read only after the work has ended: read it inside of the work';
 
@@ -39,17 +42,36 @@ export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unk
  * callback resolves, so the caller would read a lazy result without the lock.
  *
  * @returns the result of `work`
- * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if `work` returns a generator or a stream. That
- *   generator or stream is closed.
+ * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if `work` returns a generator, a stream or a cold
+ *   Observable. A generator or stream is closed.
  */
 export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   const result = await work();
-  const unread = typeof result === 'object' && result !== null ? describeLazy(result) : undefined;
+  if (typeof result !== 'object' || result === null) return result;
+  if (isColdObservable(result)) {
+    throw invalid(
+      'the work has returned an Observable, which would run after your callback has ended and released its lock or leadership, or never: return "lastValueFrom(observable)", or "{ observable }" if it needs no lock',
+    );
+  }
+  const unread = describeLazy(result);
   if (unread === undefined) return result;
   void close(result as LazyResult);
   throw invalid(
     `the work has returned ${unread}, which is lazy, and would be read after your callback has ended and released its lock or leadership: read it inside of the callback, such as "for await (const row of rows()) await send(row)", or return "Array.fromAsync(rows())"`,
   );
+}
+
+/**
+ * Whether the value is an RxJS Observable that starts its work on subscription. Subclasses such as Subjects, stores and
+ * clients do not count. Neither do connectable Observables, such as the result of Nest's `ClientProxy.emit()`, which
+ * has already been sent. The result of `pipe()` or `asObservable()` counts like its `source`.
+ */
+function isColdObservable(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  const isPlain = prototype && OBSERVABLE_METHODS.every((key) => Object.hasOwn(prototype, key));
+  if (!isPlain || 'connect' in value) return false;
+  const { source } = value as { source?: object };
+  return !source || isColdObservable(source);
 }
 
 /** A generator or a stream. The type lists only the methods that are needed to close such an object. */

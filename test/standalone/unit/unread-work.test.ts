@@ -5,6 +5,7 @@ import { Socket } from 'node:net';
 import { PassThrough, Readable, Transform } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { DatabaseSync } from 'node:sqlite';
+import { BehaviorSubject, connectable, defer, lastValueFrom, map, of, Subject } from 'rxjs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { Leasehold, Lock } from '../../../src/index.ts';
 import { Redlock } from '../../../src/adapters/redlock/index.ts';
@@ -19,6 +20,7 @@ type Work = () => unknown;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
 
 const JOB = { every: '1h', atMost: '10m' } as const;
+const COLD = defer(() => of(1)).pipe(map(String));
 
 const RUNS: Record<string, Run> = {
   'a lock': (client, work) => client.lock('a').run(work),
@@ -55,6 +57,21 @@ it.each(Object.entries(RUNS))(
     expect(cluster.leader('leader')).toBeUndefined();
   },
 );
+
+it.each(Object.entries(RUNS))(
+  '%s rejects if the callback returns a cold Observable',
+  async (_, run) => {
+    await using cluster = new TestCluster();
+    cluster.server('orders');
+    const { leasehold } = cluster.process('first');
+    const rejected = run(leasehold, () => COLD).catch((error: unknown) => error);
+    expect(await cluster.settled(rejected)).toEqual(failure('INVALID_ARGUMENT', /lastValueFrom/));
+  },
+);
+
+it('run() returns the value of a cold Observable with lastValueFrom()', async () => {
+  expect(await outcomeOf(() => lastValueFrom(COLD))).toBe('1');
+});
 
 it('a job or shard callback that returns a generator is reported as failed', async () => {
   await using cluster = new TestCluster();
@@ -164,6 +181,12 @@ describe("run() returns the callback's result unchanged if that result is", () =
     ['a writable stream', new Transform()],
     ['a hash', createHash('sha256').update('rows')],
     ['an object that contains a generator', { rows: rows() }],
+    ['an object that contains an Observable', { observable: of(1) }],
+    ['a Subject', new Subject()],
+    ['a view of a Subject', new BehaviorSubject(1).asObservable().pipe(map(String))],
+    ['a connectable Observable', connectable(of(1))],
+    ['a client that can subscribe', { subscribe: rows, pipe: rows }],
+    ['an object without a prototype', Object.create(null)],
     ['a function', rows],
     ['null', null],
   ])('%s', async (_, value) => {
