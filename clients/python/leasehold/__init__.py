@@ -7,6 +7,7 @@ Example:
 """
 
 from ._client import Client, lock
+from ._current import current, current_run
 from ._election import Election
 from ._errors import (
     Conflict,
@@ -18,7 +19,7 @@ from ._errors import (
     Unavailable,
 )
 from ._event import Event
-from ._held import Held, Run, current, current_run
+from ._held import Held, Run
 from ._job import Job, RunResult
 from ._lock import Lock, ReadWriteLock
 from ._status import Metadata, Participant, Status

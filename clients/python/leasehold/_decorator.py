@@ -6,7 +6,7 @@ import functools
 import inspect
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
 
-from ._scope import ReleaseOnExit, Scoped, cancel_on_loss
+from ._scope import Owner, ReleaseOnExit, Scoped, cancel_on_loss
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Generator
@@ -56,15 +56,15 @@ def decorate(scoped: Scoped, function: F) -> F:
     """Wraps a function of any kind so that its whole body runs under a hold."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        with scoped.acquire():
+        with Owner(scoped.acquire()):
             return reject_deferred(function(*args, **kwargs))
 
     async def call_async(*args: Any, **kwargs: Any) -> Any:
-        async with await scoped.acquire_async():
+        async with Owner(await scoped.acquire_async()):
             return reject_deferred(await function(*args, **kwargs))
 
     def generate(*args: Any, **kwargs: Any) -> Generator[Any, Any, Any]:
-        with scoped.acquire() as held:
+        with Owner(scoped.acquire()) as held:
             generator = function(*args, **kwargs)
             resume, value = generator.send, None
             try:

@@ -15,7 +15,7 @@ from ._held import Held
 from ._interrupter import Interrupter
 from ._process import current_process, start_thread
 from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
-from ._scope import Scoped
+from ._scope import Owner, Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
 from ._time import Duration, wait_seconds
@@ -58,7 +58,7 @@ class Election(Scoped):
         while process.is_current and (term := self._campaign()):
             self._on_stop.append(term.should_stop.set)
             try:
-                with term:
+                with Owner(term):
                     # After `stop`, the withdrawal of the campaign may have released this term.
                     if not self._stopped:
                         reject_deferred(work(term))

@@ -47,6 +47,14 @@ class Event(threading.Event):
             with suppress(RuntimeError):
                 wake()
 
+    def _subscribe(self, callback: Callable[[], None]) -> None:
+        """Calls `callback` at each `set`, also if the event is already set."""
+        self._waiters.append(callback)
+
+    def _unsubscribe(self, callback: Callable[[], None]) -> None:
+        with suppress(ValueError):
+            self._waiters.remove(callback)
+
     def clear(self) -> None:
         raise RuntimeError("the events of a hold cannot be cleared")
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from contextvars import ContextVar
 from datetime import datetime
 from typing import TYPE_CHECKING, Callable, NoReturn
@@ -30,7 +31,8 @@ _context: ContextVar[tuple[Held, ...]] = ContextVar("leasehold", default=())
 class Held:
     """A lock, a permit or a leader's term. It is renewed until it is released or lost.
 
-    The garbage collector never releases it. As a context manager, it is released on exit.
+    The garbage collector never releases it. As a context manager, it is released on exit,
+    unless another block or a decorated function still uses it.
     A loss cancels an `async with` block. Entering a hold that has ended raises `LockLost`.
     """
 
@@ -64,6 +66,10 @@ class Held:
         self._thread: int | None = None
         self._last_error: LeaseholdError | None = None
         self._interrupters: list[Interrupter] = []
+        # One entry for each open block. A list, because `append` and `pop` are atomic.
+        self._open_blocks: list[None] = []
+        # What `current()` returns instead, if the hold was acquired inside the blocks of others.
+        self._nested_view: Held | None = None
         self._apply(grant)
 
     @property
@@ -85,6 +91,7 @@ class Held:
 
         The caller can then wait for the same lock. The hold stays valid, and is still renewed.
         """
+        self._nested_view = None
         _context.set(tuple(held for held in context_holds() if held is not self))
         return self
 
@@ -104,8 +111,10 @@ class Held:
 
     def __enter__(self) -> Self:
         if not self.valid:
-            self.release()
+            if not self._open_blocks:
+                self.release()
             self.check()
+        self._open_block()
         self._add_to_context()
         return self
 
@@ -115,13 +124,18 @@ class Held:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        self._exit(error)
+        if self._close_block():
+            self._exit(error)
+        elif error is None:
+            self._check_loss()
 
     async def __aenter__(self) -> Self:
         if not self.valid:
-            await self.release_async()
+            if not self._open_blocks:
+                await self.release_async()
             self.check()
         self._interrupters.append(Interrupter(self.lost))
+        self._open_block()
         self._add_to_context()
         return self
 
@@ -131,7 +145,11 @@ class Held:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self._exit_async(None if self._stop_interrupter(error) else error)
+        error = None if self._stop_interrupter(error) else error
+        if self._close_block():
+            await self._exit_async(error)
+        elif error is None:
+            self._check_loss()
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
@@ -151,6 +169,19 @@ class Held:
         holds = context_holds()
         if self not in holds:
             _context.set((*holds, self))
+
+    def _open_block(self) -> None:
+        self._open_blocks.append(None)
+
+    def _close_block(self) -> bool:
+        """Returns whether it was the last. An exit stack can leave without having entered."""
+        with suppress(IndexError):
+            self._open_blocks.pop()
+        return not self._open_blocks
+
+    def _check_loss(self) -> None:
+        if not self.valid:
+            self._raise_if_lost()
 
     def _stop_interrupter(self, error: BaseException | None) -> bool:
         """Returns whether `error` is the cancellation that the loss has caused."""
@@ -295,22 +326,6 @@ class Run(Held):
             raise LeaseholdError("API_ERROR", f"the run of {claim.name!r} has no tick", 500)
         self.tick = grant.tick
         self.try_number = grant.try_number
-
-
-def current() -> Held:
-    """Returns the caller's innermost hold. This is how a decorated function gets its fence."""
-    holds = context_holds()
-    if not holds:
-        raise LookupError("the caller holds no lock, leads no election and runs no job")
-    return holds[-1]
-
-
-def current_run() -> Run:
-    """Returns the job run that the caller is in."""
-    for held in reversed(context_holds()):
-        if isinstance(held, Run):
-            return held
-    raise LookupError("the caller runs no job")
 
 
 def context_holds() -> list[Held]:

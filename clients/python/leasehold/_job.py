@@ -10,6 +10,7 @@ from ._decorator import is_async, is_async_generator, is_generator, reject_defer
 from ._errors import LockTimeout
 from ._held import Run
 from ._resource import Resource, acquire, acquire_async
+from ._scope import Owner
 from ._status import Status, parse_status
 from ._threads import in_thread
 
@@ -51,7 +52,7 @@ class Job:
             run = acquire(self._resource.new_claim(), 0, Run)
         except LockTimeout:
             return None
-        with run:
+        with Owner(run):
             return RunResult(run.tick, reject_deferred(work(run)))
 
     async def try_run_async(self, work: Callable[[Run], Awaitable[T]]) -> RunResult[T] | None:
@@ -60,7 +61,7 @@ class Job:
             run = await acquire_async(self._resource.new_claim(), 0, Run)
         except LockTimeout:
             return None
-        async with run:
+        async with Owner(run):
             return RunResult(run.tick, reject_deferred(await work(run)))
 
     def status(self) -> Status:

@@ -10,6 +10,7 @@ from typing import Callable, Mapping, TypeVar
 from urllib.parse import quote
 
 from ._claim import TRY_TIMEOUT, Claim
+from ._current import link_to_enclosing
 from ._errors import LockTimeout, ReentrantError, invalid
 from ._held import Held, context_holds
 from ._http import Json, Transport
@@ -77,6 +78,7 @@ def acquire(claim: Claim, wait: float, hold_class: type[H]) -> H:
         held = hold_class(claim, claim.acquire(wait))
         held._thread = threading.get_ident()
         held._start()
+        link_to_enclosing(held)
     except BaseException as error:
         if held is not None:
             held._exit(error)
@@ -92,6 +94,7 @@ async def acquire_async(claim: Claim, wait: float, hold_class: type[H]) -> H:
     try:
         held = hold_class(claim, await in_thread(lambda: claim.acquire(wait)))
         held._start()
+        link_to_enclosing(held)
     except (Exception, asyncio.CancelledError) as error:
         if held is not None:
             await held._exit_async(error)

@@ -33,12 +33,32 @@ def cancel_on_loss(held: Held) -> Generator[None, None, None]:
 
 
 @dataclass
+class Owner:
+    """Like `with held`, but releases even if work in the background is still in a block of it."""
+
+    held: Held
+
+    def __enter__(self) -> Held:
+        return self.held.__enter__()
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.held._exit(error)
+
+    async def __aenter__(self) -> Held:
+        return await self.held.__aenter__()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self.held._exit_async(None if self.held._stop_interrupter(error) else error)
+
+
+@dataclass
 class ReleaseOnExit:
     """Like `async with held`, but a loss does not cancel the task."""
 
     held: Held
 
     async def __aenter__(self) -> Held:
+        self.held._open_block()
         return self.held
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -104,6 +124,7 @@ class Scoped(ABC):
         return interrupted
 
     def _push_block(self, block: _Block) -> None:
+        block.held._open_block()
         self._blocks.append(block)
         _entered.set((*(each for each in _entered.get() if each.frame), block))
 
