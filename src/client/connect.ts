@@ -16,7 +16,8 @@ import { connectRetryPolicy } from './connect-retry.ts';
 import { exitPolicyOf } from './exit-policy.ts';
 import { identityOf, podClaims, readMounts } from './identity.ts';
 import { ownContainer } from './own-container.ts';
-import { checkOptions } from './known-options.ts';
+import { checkArguments } from '../util/arguments.ts';
+import { CONNECT, ownerOf } from './signatures.ts';
 import { Leasehold } from './leasehold.ts';
 import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
@@ -45,6 +46,8 @@ import { warnInWorker } from './exit-warning.ts';
  * @throws LeaseholdError `CONFIGURATION`, `INVALID_ARGUMENT`, `API_UNREACHABLE`, `UNAUTHORIZED`, `FORBIDDEN`
  */
 export async function connect(options: ConnectOptions = {}): Promise<Leasehold> {
+  // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
+  checkArguments('connect()', CONNECT, arguments, ownerOf);
   return connectTo(() => openCluster(options), options);
 }
 
@@ -68,7 +71,6 @@ export async function connectTo(
   { networkOf, isForOthers = false, onRenewal }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
-  checkOptions('connect', options);
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
   const restAfter = idleTimeoutOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');

@@ -1,5 +1,6 @@
 import type { Barrier, BarrierOptions } from '../primitives/state/barrier.ts';
 import { linked } from '../util/abort.ts';
+import { checkMethods } from '../util/arguments.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 import type { Clock } from '../util/clock.ts';
 import { invalid } from '../util/errors.ts';
@@ -42,7 +43,7 @@ import { AllShards, type Shards, type ShardsOptions } from '../primitives/shards
 import { ShutdownProxy } from './shutdown-proxy.ts';
 import { Elections } from './elections.ts';
 import type { Identity } from './identity.ts';
-import { checkOptions } from './known-options.ts';
+import { CLIENT_METHODS, ownerOf, SERVER_METHODS } from './signatures.ts';
 import { SharedState } from './shared-state.ts';
 
 /** How long `close()` waits for aborted `run()` callbacks before it emits a `close-waits` event. */
@@ -59,6 +60,11 @@ let clients = 0;
  * no request, and throw `INVALID_ARGUMENT` if the name or an option is invalid.
  */
 export class Leasehold implements AsyncDisposable {
+  static {
+    checkMethods(this.prototype, '', CLIENT_METHODS, ownerOf);
+    checkMethods(LockServer.prototype, 'a lock server', SERVER_METHODS, ownerOf);
+  }
+
   /** The namespace of the Leases. */
   readonly namespace: string;
   /** The name under which this process appears in Leases. */
@@ -180,13 +186,11 @@ export class Leasehold implements AsyncDisposable {
 
   /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/guides/locks.md`. */
   lock(name: string, options: LockOptions = {}): Lock {
-    checkOptions('lock', options);
     return this.#lock(name, 'exclusive', options);
   }
 
   /** Returns the read-write lock with this name. See `docs/guides/semaphore.md`. */
   readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
-    checkOptions('readWriteLock', options);
     const read = this.#lock(name, 'shared', options);
     return this.#proxy.wrap(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
   }
@@ -196,7 +200,6 @@ export class Leasehold implements AsyncDisposable {
    * are the same as those of `lock(name)`. See `docs/guides/deadlocks.md`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
-    checkOptions('lockAll', options);
     return this.#proxy.wrap(this.#locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
   }
 
@@ -205,7 +208,6 @@ export class Leasehold implements AsyncDisposable {
    * how to change it.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
-    checkOptions('semaphore', options);
     const { permits } = options;
     const delay = lockDelaySeconds(options.lockDelay);
     if (isPermits(permits)) return this.#proxy.wrap(this.#locks.semaphore(name, permits, delay));
@@ -289,7 +291,6 @@ export class Leasehold implements AsyncDisposable {
    * pass the same `count`; see `docs/guides/shards.md`.
    */
   shards(name: string, options: ShardsOptions): Shards {
-    checkOptions('shards', options);
     return this.#proxy.wrap(this.#shards.shards(name, options), { endsWithClient: true });
   }
 
@@ -300,7 +301,6 @@ export class Leasehold implements AsyncDisposable {
 
   /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/guides/counter-latch-barrier.md`. */
   latch(name: string, options: LatchOptions): Latch {
-    checkOptions('latch', options);
     return this.#proxy.wrap(this.#shared.latch(name, options));
   }
 
@@ -309,7 +309,6 @@ export class Leasehold implements AsyncDisposable {
    * `docs/guides/counter-latch-barrier.md`.
    */
   barrier(name: string, options: BarrierOptions): Barrier {
-    checkOptions('barrier', options);
     return this.#proxy.wrap(this.#shared.barrier(name, options));
   }
 
@@ -320,13 +319,11 @@ export class Leasehold implements AsyncDisposable {
    * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
    */
   election(name: string, options: ElectionOptions = {}): Election {
-    checkOptions('election', options);
     return this.#proxy.wrap(this.#elections.election(name, options), { endsWithClient: true });
   }
 
   /** Returns the scheduled job with this name. See `docs/guides/scheduled-work.md`. */
   job(name: string, options: OnceOptions): ScheduledJob {
-    checkOptions('job', options);
     return this.#proxy.wrap(this.#schedules.job(name, options), { endsWithClient: true });
   }
 

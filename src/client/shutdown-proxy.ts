@@ -1,6 +1,6 @@
 import { pause, type Clock } from '../util/clock.ts';
 import { isInsideWork } from '../util/task-tracker.ts';
-import { checkCall } from './known-options.ts';
+import { checkCall } from './signatures.ts';
 
 /**
  * The maximum delay of a rejection during shutdown, for calls made inside a `run()` callback. The delay must be short,
@@ -61,9 +61,8 @@ export class ShutdownProxy {
       const value: unknown = Reflect.get(target, key, target);
       if (typeof value !== 'function' || key === 'constructor') return value;
       const apply = (method: Method, _this: unknown, args: unknown[]): unknown => {
-        checkCall(target, String(key), args);
         const isInside = isInsideWork();
-        const result = method.apply(target, args);
+        const result = checkCall(target, key, args) ?? method.apply(target, args);
         if (key === 'observe') return this.#forwardAll(result as Observed, isInside);
         if (!(result instanceof Promise)) return result;
         return this.#forward(result, isInside, endsWithClient && key === 'run');

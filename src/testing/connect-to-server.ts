@@ -6,6 +6,9 @@ import { systemClock } from '../kube/system-clock.ts';
 import type { ClusterAccess } from '../kube/transport/sockets.ts';
 import { Transport } from '../kube/transport/transport.ts';
 import type { ApiServer } from './api-server/api-server.ts';
+import { ownerOf } from '../client/signatures.ts';
+import { checkArguments } from '../util/arguments.ts';
+import { CONNECT_TO_SERVER } from './signatures.ts';
 
 /**
  * Connects to an embedded API server as the admin user, over HTTPS and in real time. If your code calls `connect`
@@ -17,6 +20,8 @@ export async function connectToServer(
   server: ApiServer,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context'> = {},
 ): Promise<Leasehold> {
+  // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
+  checkArguments('connectToServer()', CONNECT_TO_SERVER, arguments, ownerOf);
   return connectTo(() => Promise.resolve(clusterOf(server, options.namespace)), options);
 }
 

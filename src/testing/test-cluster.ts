@@ -13,6 +13,8 @@ import { TestProcess, type TestProcessOptions } from './test-process.ts';
 import { DirectNetwork } from './virtual/direct-network.ts';
 import { VirtualHost } from './virtual/host.ts';
 import { VirtualTime } from './virtual/time.ts';
+import { checkArguments, checkMethods } from '../util/arguments.ts';
+import { CLUSTER_METHODS, NEW_CLUSTER } from './signatures.ts';
 
 export interface TestClusterOptions {
   /**
@@ -62,6 +64,10 @@ const CANDIDATE_SUFFIX = /_[0-9a-f]{8}$/;
  * ```
  */
 export class TestCluster implements AsyncDisposable {
+  static {
+    checkMethods(this.prototype, 'a TestCluster', CLUSTER_METHODS);
+  }
+
   /** The API server, for tests that send requests directly. */
   readonly handler: ApiHandler;
   readonly #time = new VirtualTime();
@@ -72,6 +78,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** @throws TypeError if `initialResourceVersion` is invalid */
   constructor(options: TestClusterOptions = {}) {
+    checkArguments('new TestCluster()', NEW_CLUSTER, [options]);
     this.handler = new ApiHandler({
       clock: new VirtualHost(this.#time),
       random: Math.random,

@@ -9,6 +9,8 @@ import type { DirectNetwork } from './virtual/direct-network.ts';
 import { DirectRequests } from './virtual/direct-requests.ts';
 import { VirtualHost } from './virtual/host.ts';
 import type { VirtualTime } from './virtual/time.ts';
+import { checkMethods } from '../util/arguments.ts';
+import { PROCESS_METHODS } from './signatures.ts';
 
 export interface TestProcessOptions {
   /** The TTL of the process's session, as in `connect`. The default is 15 s. */
@@ -26,6 +28,10 @@ export interface TestProcessOptions {
  * affects only the client: your own code keeps running.
  */
 export class TestProcess {
+  static {
+    checkMethods(this.prototype, 'a TestProcess', PROCESS_METHODS);
+  }
+
   /** The identity of the process in Leases. */
   readonly name: string;
   /** The client of the process, as returned by `connect`. */

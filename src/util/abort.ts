@@ -1,5 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
 import { asError } from './errors.ts';
+import { checkArguments, failCall, isSignal, type Signature } from './arguments.ts';
+
+const UNTIL_ABORTED: Signature = {
+  positional: [{ expected: 'an AbortSignal', accepts: isSignal }],
+  usage: 'await untilAborted(held.signal)',
+};
 
 /** Returns the promise's result. If `signal` aborts first, resolves with undefined. */
 export function unlessAborted<T>(
@@ -91,6 +97,12 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
  * ```
  */
 export function untilAborted(signal: AbortSignal): Promise<void> {
+  try {
+    // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
+    checkArguments('untilAborted()', UNTIL_ABORTED, arguments);
+  } catch (error) {
+    return failCall(UNTIL_ABORTED, error);
+  }
   // Unlike a property of a hold, a function works with every signal, and costs nothing where it is not used.
   return firstAbort(signal);
 }

@@ -1,3 +1,5 @@
+import { warnOnce } from './warn-once.ts';
+
 /** The stable codes of all errors of leasehold. `docs/reference/errors.md` lists causes and remedies. */
 export type LeaseholdErrorCode =
   | 'INVALID_ARGUMENT'
@@ -87,6 +89,11 @@ export function isLeaseholdError(
   error: unknown,
   code?: LeaseholdErrorCode,
 ): error is LeaseholdError {
+  if (code !== undefined && typeof code !== 'string') {
+    warnOnce(
+      "isLeaseholdError() is always false if the code is not a string: write (error) => isLeaseholdError(error, 'LOST'), or omit the code",
+    );
+  }
   if (!isError(error) || error.name !== 'LeaseholdError') return false;
   return code === undefined || ('code' in error && error.code === code);
 }

@@ -47,7 +47,7 @@ export class LockServer {
   readWriteLock(name: string, options: { readonly lockDelay?: never } = {}): ReadWriteLock {
     rejectLockDelay(options);
     const [read, write] = [this.#lock(name, 'shared'), this.#lock(name, 'exclusive')];
-    return this.#wrap(new ReadWriteLock(name, read, write, this.name));
+    return this.#wrap(new ReadWriteLock(name, this.#wrap(read), this.#wrap(write), this.name));
   }
 
   /**

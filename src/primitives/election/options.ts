@@ -1,6 +1,7 @@
 import { milliseconds, ttlSeconds, type Duration } from '../../util/duration.ts';
 import { LeaseholdError, invalid } from '../../util/errors.ts';
 import { DEFAULT_TTL_SECONDS, MARGIN } from '../../protocol/validity.ts';
+import { warnOnce } from '../../util/warn-once.ts';
 
 /** The options of a candidate. The defaults are those of client-go and controller-runtime. */
 export interface ElectionOptions {
@@ -209,6 +210,11 @@ export function checkValue(value: string | undefined): void {
 }
 
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
-export function checkSuccessor(identity: string): void {
-  if (identity === '') throw invalid('transfer(to) needs the identity of a candidate');
+export function checkSuccessor(identity: unknown): void {
+  if (identity === undefined || identity === null) {
+    // A correct program may pass `candidates[0]?.identity`.
+    warnOnce('transfer(to) was given no successor, and only resigns: write resign()');
+  } else if (typeof identity !== 'string' || identity === '') {
+    throw invalid('transfer(to) needs the identity of a candidate, as a string');
+  }
 }

@@ -34,10 +34,10 @@ export class Locks {
 
   /** Combines locks, sorted by Lease name so that all programs acquire them in the same order. */
   lockAll<N extends string>(originals: readonly N[], lockDelay?: number): LockAll<N> {
-    if (originals.length === 0) {
+    const names = [...new Set(originals)];
+    if (names.length === 0) {
       throw invalid('lockAll needs the name of at least one lock');
     }
-    const names = [...new Set(originals)];
     const byLease = new Map<string, NamedLock<N>>();
     for (const name of names) {
       const { lease } = leaseName(name);

@@ -31,7 +31,9 @@ export class ReadWriteLock {
 
   /** Returns the holders and waiters, each with its `mode`: see {@link Lock.status}. */
   async status(options: StatusOptions = {}): Promise<Status> {
-    return this.read.status(options);
+    // Pass on only the signal, or the read lock would repeat a warning about the options.
+    const { signal } = options;
+    return this.read.status(signal ? { signal } : {});
   }
 
   /**

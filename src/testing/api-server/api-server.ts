@@ -12,6 +12,8 @@ import { Listener, type InterruptionOptions, type Served } from './listener.ts';
 import { textAt } from './object.ts';
 import type { StoreState } from './object-store.ts';
 import { podBinding } from './tokens.ts';
+import { checkMethods } from '../../util/arguments.ts';
+import { API_SERVER_METHODS, START_SERVER } from '../signatures.ts';
 
 /** The complete state of a server, serializable as JSON. Another server can be started from it. */
 export interface ApiServerState {
@@ -80,6 +82,11 @@ const POD_TOKEN_SECONDS = 3_607;
  * ```
  */
 export class ApiServer implements AsyncDisposable {
+  static {
+    checkMethods(this, 'ApiServer', { start: START_SERVER });
+    checkMethods(this.prototype, 'an ApiServer', API_SERVER_METHODS);
+  }
+
   /** The server's URL, such as `https://127.0.0.1:40123`. */
   readonly url: string;
   readonly port: number;

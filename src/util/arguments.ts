@@ -1,0 +1,177 @@
+import { asError, invalid } from './errors.ts';
+import { isObject } from './json-fields.ts';
+import { warnOnce } from './warn-once.ts';
+
+/**
+ * Checks the kinds of arguments, because JavaScript callers have no compiler. A call that would drop its work, or lock
+ * something else, is rejected. Any other ignored argument causes one warning, because a correct program can pass it:
+ * for example, a method that is used as a listener receives the event. The functions themselves validate the values.
+ */
+
+/** An argument whose kind the function does not validate itself. */
+export interface Positional {
+  readonly expected: string;
+  readonly accepts: (value: unknown) => boolean;
+}
+
+/** `true` stands for an option that the function validates itself. */
+type OptionType = true | 'signal' | 'boolean' | 'string' | 'function';
+
+/** With this type, the compiler reports a missing or unknown option. */
+export type OptionTypes<Options> = Readonly<Record<keyof Options, OptionType>>;
+
+export interface Signature {
+  /** The arguments before the options. */
+  readonly positional?: readonly Positional[];
+  readonly options?: Readonly<Record<string, OptionType>>;
+  readonly needsOptions?: boolean;
+  /** A correct call, which messages show as the fix. */
+  readonly usage: string;
+  /** The call that runs work. If this is set, a stray callback is taken for work, and is rejected. */
+  readonly usageWithWork?: string;
+  /** Whether the call would lock something else than was meant, if it ignored this argument. */
+  readonly changesTarget?: (ignored: unknown) => boolean;
+  /** Whether the function throws its errors, instead of returning a rejected promise. */
+  readonly isSync?: boolean;
+}
+
+/** Returns the name of a function that has this option. */
+type OwnerOf = (option: string) => string | undefined;
+
+/** An argument that the function validates itself. */
+export const VALUE: Positional = { expected: 'a value', accepts: () => true };
+
+/** Also accepts the signals of polyfills and of other realms. */
+export function isSignal(value: unknown): boolean {
+  return hasMethod(value, 'addEventListener') && 'aborted' in value;
+}
+
+export function hasMethod(value: unknown, key: string | symbol): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  return typeof (value as Record<string | symbol, unknown>)[key] === 'function';
+}
+
+/** @throws LeaseholdError `INVALID_ARGUMENT` */
+export function checkArguments(
+  what: string,
+  signature: Signature,
+  args: ArrayLike<unknown>,
+  ownerOf?: OwnerOf,
+): void {
+  const { positional, options, needsOptions, usage } = signature;
+  const count = isIteration(args) ? 1 : args.length;
+  let index = 0;
+  for (const { accepts, expected } of positional ?? []) {
+    if (!accepts(args[index])) throw wrongKind(what, expected, args[index], usage);
+    index += 1;
+  }
+  if (options) {
+    const given = args[index];
+    if (isOptions(given)) {
+      checkOptions(what, options, given, ownerOf);
+      index += 1;
+    } else if (needsOptions || given === null) {
+      throw wrongKind(what, 'an options object', given, usage);
+    }
+  }
+  if (index < count) checkIgnored(what, signature, Array.from(args).slice(index, count));
+}
+
+/** Makes these methods of a prototype, or static methods of a class, check their arguments. */
+export function checkMethods<T extends object>(
+  owner: T,
+  of: string,
+  signatures: Readonly<Partial<Record<keyof T, Signature>>>,
+  ownerOf?: OwnerOf,
+): void {
+  for (const [name, signature] of Object.entries(signatures) as [string, Signature][]) {
+    const method = Reflect.get(owner, name) as (...args: unknown[]) => unknown;
+    const what = of === '' ? `${name}()` : `${name}() of ${of}`;
+    const checked = function (this: unknown, ...args: unknown[]): unknown {
+      try {
+        checkArguments(what, signature, args, ownerOf);
+      } catch (error) {
+        return failCall(signature, error);
+      }
+      return method.apply(this, args);
+    };
+    Object.defineProperties(checked, { name: { value: name }, length: { value: method.length } });
+    Reflect.set(owner, name, checked);
+  }
+}
+
+/** Reports an error as the function reports its own: an asynchronous function never throws. */
+export function failCall({ isSync }: Signature, error: unknown): Promise<never> {
+  if (isSync) throw error;
+  return Promise.reject(asError(error));
+}
+
+/** Whether these are the value, key and collection that `map()` and `forEach()` pass to their callback. */
+function isIteration(args: ArrayLike<unknown>): boolean {
+  if (args.length !== 3) return false;
+  const [value, key, collection] = Array.from(args);
+  if (collection instanceof Set || collection instanceof Map) return collection.has(key);
+  if (Array.isArray(collection)) return typeof key === 'number' && collection[key] === value;
+  return typeof key === 'string' && isObject(collection) && collection[key] === value;
+}
+
+function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (!isObject(value) || value instanceof Date || isSignal(value)) return false;
+  return !hasMethod(value, Symbol.iterator) && !hasMethod(value, 'then');
+}
+
+function checkOptions(
+  what: string,
+  types: NonNullable<Signature['options']>,
+  options: Readonly<Record<string, unknown>>,
+  ownerOf: OwnerOf | undefined,
+): void {
+  for (const name of Object.keys(options)) {
+    const value = options[name];
+    const type = Object.hasOwn(types, name) ? types[name] : undefined;
+    if (value === undefined || type === true) continue;
+    if (type === undefined) {
+      // The types allow a handle as the options, which passes on its signal: `lock.run(work, leadership)`.
+      if ('signal' in types && 'signal' in options && 'valid' in options) continue;
+      warnOnce(`${what} has no option ${name}, and ignores it`, () => {
+        const owner = ownerOf?.(name);
+        return owner === undefined ? '' : `; it is an option of ${owner}`;
+      });
+    } else if (type === 'signal') {
+      if (value && !isSignal(value)) {
+        throw wrongKind(what, 'an AbortSignal', value, '{ signal: controller.signal }');
+      }
+    } else if (value && typeof value !== type) {
+      warnOnce(`the option ${name} of ${what} is ${kindOf(value)}: pass a ${type}`);
+    }
+  }
+}
+
+function checkIgnored(what: string, signature: Signature, ignored: readonly unknown[]): void {
+  const { positional, options, usage, usageWithWork, changesTarget } = signature;
+  if (usageWithWork !== undefined && ignored.some((value) => typeof value === 'function')) {
+    throw invalid(`${what} would never call this callback: write ${usageWithWork}`);
+  }
+  const value = ignored.find((one) => one !== undefined && one !== null);
+  if (value === undefined) return;
+  if (changesTarget?.(value)) {
+    throw invalid(`${what} would ignore an argument that is ${kindOf(value)}: write ${usage}`);
+  }
+  // The types allow a function without parameters as a listener of any event.
+  if (!positional && !options && typeof value !== 'function') return;
+  const fix = isSignal(value) && options?.signal ? 'pass it as { signal }' : `write ${usage}`;
+  warnOnce(`${what} ignores an argument that is ${kindOf(value)}: ${fix}`);
+}
+
+function wrongKind(what: string, expected: string, value: unknown, usage: string): Error {
+  return invalid(`${what} needs ${expected}, not ${kindOf(value)}: write ${usage}`);
+}
+
+/** Never includes the value, so that the number of different warnings is bounded. */
+function kindOf(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
+  if (Array.isArray(value)) return 'an array';
+  if (isSignal(value)) return 'an AbortSignal';
+  if (hasMethod(value, 'then')) return 'a promise';
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+}
