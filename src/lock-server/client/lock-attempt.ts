@@ -2,7 +2,7 @@ import type { Mode } from '../../protocol/mode.ts';
 import type { Held, Hold } from '../../primitives/lock/held.ts';
 import { ProcessHold, type LossReport } from '../../primitives/lock/process-hold.ts';
 import type { Caller } from '../../primitives/lock/until-held.ts';
-import type { Claim } from '../server/messages.ts';
+import type { WireClaim } from '../server/messages.ts';
 import { fenceOf } from '../server/queries.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { PartitionClient } from './partition-client.ts';
@@ -100,7 +100,7 @@ export class LockAttempt extends ProcessHold {
     return this.state === 'stops' ? this.#partition.takeoverAt : -Infinity;
   }
 
-  get claim(): Claim {
+  get claim(): WireClaim {
     const { number, name, mode, of, caller, epoch, counter } = this;
     return [number, name, mode, caller.weight ?? 1, of, caller.data ?? null, epoch, counter];
   }

@@ -3,16 +3,12 @@ import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/err
 import { describeLocalHold } from '../../primitives/lock/held-by.ts';
 import type { Held, Hold } from '../../primitives/lock/held.ts';
 import type { Caller, CancelWait } from '../../primitives/lock/until-held.ts';
-import {
-  HELLO_CHUNK_LENGTH,
-  MAX_LOCKS_PER_CLIENT,
-  type Claim,
-  type FromPartition,
-} from '../server/messages.ts';
+import { HELLO_CHUNK_LENGTH, MAX_LOCKS_PER_CLIENT, type WireClaim } from '../server/messages.ts';
 import { GracePeriods } from './grace-periods.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { Service } from './service.ts';
 import { LockAttempt, type ResolveAttempt, type LockSpec } from './lock-attempt.ts';
+import type { PartitionResponse } from '../server/decode.ts';
 
 /**
  * A server response keeps the client's locks valid for this fraction of the TTL. The time counts from when the client
@@ -221,9 +217,9 @@ export class PartitionClient {
       if (attempt.state === 'granted') this.#deliverGrant(attempt);
   }
 
-  handleMessage(message: FromPartition): void {
-    if (message[0] === 'ok') {
-      const [, , epoch, lost] = message;
+  handleMessage(message: PartitionResponse): void {
+    if (message.kind === 'ok') {
+      const { epoch, lost } = message;
       if (epoch !== this.#epoch) return;
       this.#isHelloAcked = true;
       this.confirmed(this.#helloAt, epoch);
@@ -240,14 +236,15 @@ export class PartitionClient {
       return;
     }
     if (!this.#isHelloAcked) return;
-    const attempt = this.#attempts.get(message[2]);
-    switch (message[0]) {
+    const attempt = this.#attempts.get(message.id);
+    switch (message.kind) {
       case 'got':
-        if (attempt) this.#onGranted(attempt, message[3], message[4]);
-        else this.connection?.send(['free', this.number, message[2]]);
+        if (attempt) this.#onGranted(attempt, message.epoch, message.counter);
+        else this.connection?.send(['free', this.number, message.id]);
         break;
       case 'queued':
-        if (attempt?.state === 'waits') this.#onQueued(attempt, message[3], message[4], message[5]);
+        if (attempt?.state === 'waits')
+          this.#onQueued(attempt, message.epoch, message.counter, message.before);
         break;
       case 'taken':
         if (attempt?.state === 'waits') {
@@ -258,11 +255,11 @@ export class PartitionClient {
       case 'no':
         if (attempt?.state === 'waits') {
           this.#finish(attempt, true);
-          const code = message[3] as LeaseholdErrorCode;
+          const code = message.code as LeaseholdErrorCode;
           attempt.reject(
             new LeaseholdError(
               code,
-              `lock ${attempt.name} on lock server ${this.service.name}: ${message[4]}`,
+              `lock ${attempt.name} on lock server ${this.service.name}: ${message.reason}`,
             ),
           );
         }
@@ -271,10 +268,10 @@ export class PartitionClient {
         if (attempt?.state === 'leaves') this.#finish(attempt, true);
         break;
       case 'lost':
-        this.#onLost(message[2], message[3]);
+        this.#onLost(message.id, message.reason);
         break;
       case 'wanted':
-        if (attempt?.state === 'holds') attempt.onReleaseRequested(message[3]);
+        if (attempt?.state === 'holds') attempt.onReleaseRequested(message.reason);
     }
   }
 
@@ -452,7 +449,7 @@ export class PartitionClient {
     for (const attempt of waiting) attempt.state = 'waits';
     for (const attempt of this.#attempts.values()) attempt.isSent = true;
     this.#omitted = [...this.#inState('leaves')];
-    let chunk: { holds: Claim[]; waits: Claim[] } = { holds: [], waits: [] };
+    let chunk: { holds: WireClaim[]; waits: WireClaim[] } = { holds: [], waits: [] };
     let size = 0;
     const send = (isLast: boolean): void => {
       connection.send(['hello', this.number, this.#epoch, chunk.holds, chunk.waits, isLast]);

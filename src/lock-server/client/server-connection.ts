@@ -5,12 +5,12 @@ import {
   LineSplitter,
   PROTOCOL,
   type FromClient,
-  type FromServer,
   type AdminQuery,
 } from '../server/messages.ts';
 import type { Channel, Endpoint } from '../server/network.ts';
 import type { SessionCredentials, Service } from './service.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
+import { decodeFromServer, type ServerMessage } from '../server/decode.ts';
 
 /** Minimum number of heartbeats that a client sends per TTL. */
 const HEARTBEATS_PER_TTL = 6;
@@ -149,7 +149,8 @@ export class ServerConnection {
   #received(text: string): void {
     for (const line of this.#lines.push(text) ?? []) {
       if (!this.#channel) return;
-      this.#handleMessage(JSON.parse(line) as FromServer);
+      const message = decodeFromServer(line);
+      if (message) this.#handleMessage(message);
     }
   }
 
@@ -187,38 +188,39 @@ export class ServerConnection {
     this.#channel = channel;
   }
 
-  #handleMessage(message: FromServer): void {
-    switch (message[0]) {
+  #handleMessage(message: ServerMessage): void {
+    switch (message.kind) {
       case 'welcome':
-        this.ttl = message[1];
+        this.ttl = message.ttl;
         this.lastError = undefined;
         this.#cancelHeartbeat();
         this.#scheduleHeartbeat();
         break;
       case 'refused':
-        this.rejection = message[1];
+        this.rejection = message.reason;
         break;
       case 'owns':
-        if (!this.#isRetired) this.#service.onPartitionOwned(this, message[1], message[2]);
+        if (!this.#isRetired)
+          this.#service.onPartitionOwned(this, message.partition, message.epoch);
         break;
       case 'gone':
-        this.#service.onPartitionGone(this, message[1]);
+        this.#service.onPartitionGone(this, message.partition);
         break;
       case 'beat': {
-        const sentAt = this.#pendingHeartbeats.get(message[1]);
-        this.#pendingHeartbeats.delete(message[1]);
+        const sentAt = this.#pendingHeartbeats.get(message.beat);
+        this.#pendingHeartbeats.delete(message.beat);
         if (sentAt === undefined) break;
         // Reset the reconnect backoff on a heartbeat response, not on authentication. A server may reject a client
         // right after authentication, and that client must not reconnect in a tight loop.
         this.#backoff.reset();
-        for (const [partition, epoch] of message[2]) {
+        for (const { partition, epoch } of message.partitions) {
           this.#service.confirmed(this, partition, epoch, sentAt);
         }
         break;
       }
       case 'answer':
-        this.#pendingQueries.get(message[1])?.(message[2]);
-        this.#pendingQueries.delete(message[1]);
+        this.#pendingQueries.get(message.id)?.(message.response);
+        this.#pendingQueries.delete(message.id);
         break;
       default:
         this.#service.onPartitionMessage(this, message);

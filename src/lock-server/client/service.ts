@@ -12,19 +12,14 @@ import type { Group } from '../../primitives/group/group.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 import type { SessionOptions, Sessions } from '../../session/sessions.ts';
 import { Endpoints } from '../server/address.ts';
-import {
-  MAX_LINE_LENGTH,
-  PARTITIONS,
-  partitionOf,
-  type FromPartition,
-  type AdminQuery,
-} from '../server/messages.ts';
+import { MAX_LINE_LENGTH, PARTITIONS, partitionOf, type AdminQuery } from '../server/messages.ts';
 import type { QueryResponses } from '../server/queries.ts';
 import { membersOf } from '../server/service-names.ts';
 import type { Endpoint, Network } from '../server/network.ts';
 import { ServerConnection } from './server-connection.ts';
 import { PartitionClient } from './partition-client.ts';
 import { OutageReporter } from './outage-reporter.ts';
+import type { PartitionResponse } from '../server/decode.ts';
 
 /** How long `close()` waits for the servers to confirm that the last locks were released. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -310,8 +305,8 @@ export class Service {
     this.#partitions[partition]?.detach(connection);
   }
 
-  onPartitionMessage(connection: ServerConnection, message: FromPartition): void {
-    const partitionClient = this.#partitions[message[1]];
+  onPartitionMessage(connection: ServerConnection, message: PartitionResponse): void {
+    const partitionClient = this.#partitions[message.partition];
     if (partitionClient?.connection === connection) partitionClient.handleMessage(message);
   }
 

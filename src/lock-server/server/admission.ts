@@ -2,14 +2,9 @@ import type { Clock } from '../../util/clock.ts';
 import { onNextTick } from '../../util/soon.ts';
 import type { LockHashes } from './recovery-state.ts';
 import type { Connection } from './connection.ts';
-import { MAX_LOCKS_PER_CLIENT, type FromClient } from './messages.ts';
+import { MAX_LOCKS_PER_CLIENT } from './messages.ts';
 import { ClientRegistry, type ClientList } from './client-registry.ts';
-
-/** A client message that concerns one partition. */
-export type PartitionMessage = Exclude<
-  FromClient,
-  readonly ['hi' | 'beat' | 'bye' | 'question', ...unknown[]]
->;
+import type { PartitionMessage } from './decode.ts';
 
 /**
  * Stores the list of a partition's clients in the partition's Lease. The next server that owns the partition reads the
@@ -233,7 +228,7 @@ export class Admission {
  * listed in the partition's Lease.
  */
 function requestsLocks(message: PartitionMessage): boolean {
-  const [kind] = message;
-  if (kind === 'hello') return message[3].length + message[4].length > 0;
+  const { kind } = message;
+  if (kind === 'hello') return message.holds.length + message.waits.length > 0;
   return kind === 'get' || kind === 'try';
 }

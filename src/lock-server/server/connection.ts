@@ -1,15 +1,8 @@
 import type { Clock } from '../../util/clock.ts';
 import { onNextTick } from '../../util/soon.ts';
-import {
-  FLUSH_THRESHOLD,
-  LineSplitter,
-  MAX_LINE_LENGTH,
-  readFromClient,
-  type Claim,
-  type FromClient,
-  type FromServer,
-} from './messages.ts';
+import { FLUSH_THRESHOLD, LineSplitter, MAX_LINE_LENGTH, type FromServer } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
+import { decodeFromClient, type Claim, type ClientMessage } from './decode.ts';
 
 /** The connection is closed if the client leaves more than this many characters unread. */
 const MAX_BACKLOG = 8 * 1024 * 1024;
@@ -24,7 +17,7 @@ const CHARACTERS_PER_COST = 100;
 export interface ConnectionOwner {
   /** Called when data arrives, before its messages are handled. */
   onData(connection: Connection): void;
-  message(connection: Connection, message: FromClient): void;
+  message(connection: Connection, message: ClientMessage): void;
   /** Whether this server still owns all partitions in the bit mask at this moment. */
   ownsAll(partitions: number): boolean;
   closed(connection: Connection): void;
@@ -87,10 +80,10 @@ export class Connection implements ChannelListener {
     while (count < lines.length && cost < MAX_BATCH_COST && !this.isClosed) {
       const line = lines[count] ?? '';
       count += 1;
-      const message = readFromClient(line);
+      const message = decodeFromClient(line);
       if (message) this.#owner.message(this, message);
       else this.reject('a message cannot be read');
-      cost += message?.[0] === 'question' ? MAX_BATCH_COST : 1 + line.length / CHARACTERS_PER_COST;
+      cost += message?.kind === 'question' ? MAX_BATCH_COST : 1 + line.length / CHARACTERS_PER_COST;
     }
     this.#unread = this.isClosed ? [] : lines.slice(count);
     const isPaused = this.#isPaused;

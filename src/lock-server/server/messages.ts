@@ -23,7 +23,7 @@ export const HELLO_CHUNK_LENGTH = 16_000;
 export const MAX_LOCKS_PER_CLIENT = 5_000;
 
 /** The parameters of a client's request for a lock. */
-export type LockRequest = readonly [
+type WireRequest = readonly [
   id: number,
   lock: string,
   mode: Mode,
@@ -37,7 +37,7 @@ export type LockRequest = readonly [
  * These two numbers are a holder's fencing token, or a waiter's ticket (its order in the queue). Both are 0 if the
  * waiter has no ticket yet.
  */
-export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
+export type WireClaim = readonly [...request: WireRequest, epoch: number, counter: number];
 
 /** A query from the `leasehold` command, the dashboard, `status()` or `requestRelease()`; see `queries.ts`. */
 export interface AdminQuery {
@@ -58,11 +58,11 @@ export type FromClient =
       'hello',
       partition: number,
       epoch: number,
-      holds: readonly Claim[],
-      waits: readonly Claim[],
+      holds: readonly WireClaim[],
+      waits: readonly WireClaim[],
       isLast: boolean,
     ]
-  | readonly ['get' | 'try', partition: number, ...request: LockRequest]
+  | readonly ['get' | 'try', partition: number, ...request: WireRequest]
   | readonly ['share' | 'free', partition: number, id: number]
   | readonly ['beat', beat: number]
   | readonly ['question', number: number, question: AdminQuery]

@@ -1,18 +1,13 @@
 import type { Clock } from '../../util/clock.ts';
 import { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
-import { Admission, type PartitionMessage, type ClientListStore } from './admission.ts';
+import { Admission, type ClientListStore } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';
-import {
-  PROTOCOL,
-  type Claim,
-  type FromClient,
-  type FromPartition,
-  type AdminQuery,
-} from './messages.ts';
+import { PROTOCOL, type FromPartition, type AdminQuery } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
 import { Partition, type Limits } from './partition.ts';
 import type { Clients } from './recovery-state.ts';
+import type { Claim, ClientMessage, Hello, Hi, PartitionMessage } from './decode.ts';
 
 /** A connection is closed if the client has not sent its credentials (the `hi` message) within this time. */
 const HI_TIMEOUT_MS = 5_000;
@@ -257,8 +252,8 @@ export class LockServerHost implements ConnectionOwner {
     if (client) client.lastMessageAt = this.#options.clock.now();
   }
 
-  message(connection: Connection, message: FromClient): void {
-    const [kind] = message;
+  message(connection: Connection, message: ClientMessage): void {
+    const { kind } = message;
     if (kind === 'hi') {
       if (connection.hasSentHi) connection.reject('the client has already sent its credentials');
       else void this.#authenticate(connection, message);
@@ -271,13 +266,13 @@ export class LockServerHost implements ConnectionOwner {
     }
     switch (kind) {
       case 'beat':
-        this.#handleHeartbeat(connection, message[1]);
+        this.#handleHeartbeat(connection, message.beat);
         break;
       case 'bye':
         this.#forget(client);
         break;
       case 'question':
-        connection.send(['answer', message[1], this.#options.handleQuery(message[2], this)], 0);
+        connection.send(['answer', message.id, this.#options.handleQuery(message.query, this)], 0);
         break;
       default:
         this.#route(client, connection, message);
@@ -328,11 +323,8 @@ export class LockServerHost implements ConnectionOwner {
     return client?.connection === connection ? client : undefined;
   }
 
-  async #authenticate(
-    connection: Connection,
-    hi: Extract<FromClient, readonly ['hi', ...unknown[]]>,
-  ): Promise<void> {
-    const [, protocol, session, uid, secret, number] = hi;
+  async #authenticate(connection: Connection, hi: Hi): Promise<void> {
+    const { protocol, session, uid, secret, connection: number } = hi;
     connection.hasSentHi = true;
     if (protocol !== PROTOCOL) {
       connection.reject(
@@ -377,7 +369,7 @@ export class LockServerHost implements ConnectionOwner {
   }
 
   #route(client: Client, connection: Connection, message: PartitionMessage): void {
-    const [, number] = message;
+    const number = message.partition;
     const served = this.#served.get(number);
     // Ignore a message for a partition that this server no longer owns. The client is notified of that by a `gone`
     // message.
@@ -393,25 +385,22 @@ export class LockServerHost implements ConnectionOwner {
     partition: Partition,
     message: PartitionMessage,
   ): void {
-    const [, number] = message;
-    if (message[0] === 'hello') {
+    const number = message.partition;
+    if (message.kind === 'hello') {
       this.#handleHello(session, connection, partition, message);
       return;
     }
     if (((connection.attached >> number) & 1) === 0) return;
-    switch (message[0]) {
+    switch (message.kind) {
       case 'get':
-      case 'try': {
-        // Do not destructure with `...rest`: on this hot path, it would take as long as granting the lock.
-        const [kind, , id, name, mode, weight, of, data] = message;
-        partition.get(session, [id, name, mode, weight, of, data], kind === 'try');
+      case 'try':
+        partition.get(session, message, message.kind === 'try');
         break;
-      }
       case 'free':
-        partition.free(session, message[2]);
+        partition.free(session, message.id);
         break;
       case 'share':
-        partition.downgrade(session, message[2]);
+        partition.downgrade(session, message.id);
     }
   }
 
@@ -419,7 +408,7 @@ export class LockServerHost implements ConnectionOwner {
     session: string,
     connection: Connection,
     partition: Partition,
-    [, number, epoch, holds, waits, isLast]: Extract<FromClient, readonly ['hello', ...unknown[]]>,
+    { partition: number, epoch, holds, waits, isLast }: Hello,
   ): void {
     if (epoch !== partition.epoch) return;
     const whole = connection.hellos.get(number) ?? { holds: [] as Claim[], waits: [] as Claim[] };

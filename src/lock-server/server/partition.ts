@@ -8,7 +8,8 @@ import {
   type LockState,
 } from './lock-state.ts';
 import { bytesOf } from './memory-budget.ts';
-import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
+import { hashOf, type FromPartition } from './messages.ts';
+import type { Claim, LockRequest, Ticket } from './decode.ts';
 
 /** The capacity limits of one partition. Requests beyond them are rejected. */
 export interface Limits {
@@ -25,6 +26,7 @@ export interface Limits {
  * is, each time a server takes over the partition.
  */
 const MAX_COUNTER = 2 ** 29 - 1;
+const NO_TICKET: Ticket = { epoch: 0, counter: 0 };
 
 export interface PartitionOptions {
   readonly number: number;
@@ -153,7 +155,7 @@ export class Partition {
    */
   hello(client: string, holds: readonly Claim[], waits: readonly Claim[]): void {
     const clientEntries = this.#entriesOf(client);
-    const claimedIds = new Set([...holds, ...waits].map(([id]) => id));
+    const claimedIds = new Set([...holds, ...waits].map(({ id }) => id));
     const touched = new Set<LockState>();
     for (const entry of [...clientEntries.values()]) {
       if (claimedIds.has(entry.id)) continue;
@@ -162,21 +164,21 @@ export class Partition {
     }
     const lost: number[] = [];
     for (const claim of holds) {
-      const known = clientEntries.get(claim[0]);
+      const known = clientEntries.get(claim.id);
       if (known?.holds) {
         touched.add(known.lock);
-      } else if (!known && this.#mayClaim(client, claim[1]) && this.#claim(client, claim)) {
-        touched.add(this.#lockOf(claim[1]));
+      } else if (!known && this.#mayClaim(client, claim.lock) && this.#claim(client, claim)) {
+        touched.add(this.#lockOf(claim.lock));
       } else {
-        lost.push(claim[0]);
+        lost.push(claim.id);
       }
     }
     this.#options.send(client, ['ok', this.number, this.epoch, lost]);
     for (const claim of waits) {
-      const known = clientEntries.get(claim[0]);
+      const known = clientEntries.get(claim.id);
       if (known?.holds) this.#sendGrant(known);
-      else if (!known && claim[6] > 0) this.#enqueue(client, claim, false);
-      touched.add(this.#lockOf(claim[1]));
+      else if (!known && claim.epoch > 0) this.#enqueue(client, claim, claim, false);
+      touched.add(this.#lockOf(claim.lock));
     }
     // Resend pending requests to release a lock (`wanted` messages), because they may have been lost with the previous
     // connection.
@@ -185,10 +187,11 @@ export class Partition {
       this.#options.send(client, ['wanted', this.number, entry.id, entry.asked]);
     }
     for (const lock of touched) this.#grantWaiters(lock);
-    for (const [id, name, mode, weight, of, data, epoch, counter] of waits) {
+    for (const claim of waits) {
+      const { id, epoch, counter } = claim;
       const waiter = clientEntries.get(id);
       // A waiter that had no queue position yet is handled as a new lock request, which may be rejected.
-      if (!waiter) this.get(client, [id, name, mode, weight, of, data], false);
+      if (!waiter) this.get(client, claim, false);
       // Send the waiter its ticket (its order in the queue) if the `hello` message reported a different ticket. The
       // waiter needs the correct ticket to keep its position after a failover.
       else if (!waiter.holds && (waiter.epoch !== epoch || waiter.counter !== counter)) {
@@ -199,7 +202,7 @@ export class Partition {
   }
 
   get(client: string, request: LockRequest, isTry: boolean): void {
-    const [id, name, mode, weight, of] = request;
+    const { id, lock: name, mode, weight, of } = request;
     const clientEntries = this.#entriesOf(client);
     if (clientEntries.has(id)) return;
     const lock = this.#lockOf(name);
@@ -231,7 +234,7 @@ export class Partition {
     const isReserved = this.#isReserved(name);
     if (isReserved || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
       if (isTry && !isReserved) this.#options.send(client, ['taken', this.number, id]);
-      else this.#sendPosition(this.#enqueue(client, [...request, 0, 0], isTry));
+      else this.#sendPosition(this.#enqueue(client, request, NO_TICKET, isTry));
     } else {
       this.#grant(this.#add(client, request, isTry));
     }
@@ -360,7 +363,7 @@ export class Partition {
 
   #add(
     client: string,
-    [id, name, mode, weight, of, data]: LockRequest | Claim,
+    { id, lock: name, mode, weight, of, data }: LockRequest,
     isTry: boolean,
   ): Entry {
     const since = this.#options.wall();
@@ -392,7 +395,7 @@ export class Partition {
    * the lock in conflicting modes, the higher fencing token wins.
    */
   #claim(client: string, claim: Claim): boolean {
-    const [, name, mode, weight, of, , epoch, counter] = claim;
+    const { lock: name, mode, weight, of, epoch, counter } = claim;
     if (epoch >= this.epoch) return false;
     const lock = this.#lockOf(name);
     const later = lock.holders.filter((other) => isBefore({ epoch, counter }, other));
@@ -411,9 +414,13 @@ export class Partition {
    * Inserts a waiter into the queue, ordered by its ticket (`epoch` and `counter`). A waiter without a ticket gets a
    * new one, and goes to the end.
    */
-  #enqueue(client: string, claim: Claim, isTry: boolean): Entry {
-    const [, , , , , , epoch, counter] = claim;
-    const entry = this.#add(client, claim, isTry);
+  #enqueue(
+    client: string,
+    request: LockRequest,
+    { epoch, counter }: Ticket,
+    isTry: boolean,
+  ): Entry {
+    const entry = this.#add(client, request, isTry);
     if (epoch === 0 || epoch > this.epoch) this.#assignToken(entry);
     else Object.assign(entry, { epoch, counter });
     const { queue } = entry.lock;

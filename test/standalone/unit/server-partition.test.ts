@@ -4,15 +4,16 @@ import {
   parseClients,
   type Clients,
 } from '../../../src/lock-server/server/recovery-state.ts';
-import { hashOf, type LockRequest, type Claim } from '../../../src/lock-server/server/messages.ts';
+import { hashOf } from '../../../src/lock-server/server/messages.ts';
 import { Partition } from '../../../src/lock-server/server/partition.ts';
+import type { Claim, LockRequest } from '../../../src/lock-server/server/decode.ts';
 
 function ask(id: number, lock: string): LockRequest {
-  return [id, lock, 'exclusive', 1, 1, null];
+  return { id, lock, mode: 'exclusive', weight: 1, of: 1, data: null };
 }
 
 function claim(id: number, lock: string, counter = id): Claim {
-  return [...ask(id, lock), 8, counter];
+  return { ...ask(id, lock), epoch: 8, counter };
 }
 
 /**
@@ -89,7 +90,7 @@ it('the client list uses wildcards if there are too many locks, and is omitted i
  * permits. A higher `counter` means a more recent grant.
  */
 function permits(weight: number, counter: number): Claim {
-  return [1, 'slots', 'permit', weight, 3, null, 8, counter];
+  return { ...claim(1, 'slots', counter), mode: 'permit', weight, of: 3 };
 }
 
 describe('when clients report conflicting lock ownership after a partition takeover', () => {
@@ -125,7 +126,7 @@ describe('when clients report conflicting lock ownership after a partition takeo
 
 it("a partition grants no permits to a waiter that disagrees with a holder about the semaphore's size", () => {
   const { partition, heard } = recoveringPartition();
-  partition.get('other', [1, 'slots', 'permit', 1, 9, null], false);
+  partition.get('other', { ...ask(1, 'slots'), mode: 'permit', of: 9 }, false);
   partition.hello('holder', [permits(3, 1)], []);
   partition.recovered();
   expect(heard).not.toContainEqual(expect.arrayContaining(['other', 'got']));
@@ -146,9 +147,9 @@ it('a partition resends a pending release request when the holder reconnects', (
 it('a partition sends a queue position to each reconnecting waiter that has no position yet', () => {
   const { partition, heard } = recoveringPartition();
   partition.hello('holder', [claim(1, 'order')], []);
-  partition.hello('first', [], [[...ask(1, 'order'), 0, 0]]);
-  partition.hello('second', [], [[...ask(1, 'order'), 0, 0]]);
-  partition.hello('second', [], [[...ask(1, 'order'), 9, 2]]);
+  partition.hello('first', [], [{ ...ask(1, 'order'), epoch: 0, counter: 0 }]);
+  partition.hello('second', [], [{ ...ask(1, 'order'), epoch: 0, counter: 0 }]);
+  partition.hello('second', [], [{ ...ask(1, 'order'), epoch: 9, counter: 2 }]);
   const queued = heard.filter(([, kind]) => kind === 'queued');
   expect(queued).toEqual([
     ['first', 'queued', 0, 1, 9, 1, 0],

@@ -168,7 +168,7 @@ export const lockServers: Rules = {
     rule: 'It accepts a hold that it does not know only during its recovery',
     without: 'A client that was disconnected keeps using a lock that others have held since.',
     file: 'src/lock-server/server/partition.ts',
-    find: 'this.#mayClaim(client, claim[1]) &&',
+    find: 'this.#mayClaim(client, claim.lock) &&',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -281,8 +281,8 @@ export const lockServers: Rules = {
     without:
       'A client whose hello contains only a wait is granted the lock. The server crashes, and the next owner grants it to others.',
     file: 'src/lock-server/server/admission.ts',
-    find: 'message[3].length + message[4].length > 0',
-    replace: 'message[3].length > 0',
+    find: 'message.holds.length + message.waits.length > 0',
+    replace: 'message.holds.length > 0',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-answers-while-it-hands-over': {
