@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { linked } from './abort.ts';
+import { AbortSource } from './abort-source.ts';
 import { LeaseholdError, textOf } from './errors.ts';
 import { resultOf } from './work-result.ts';
 
@@ -7,10 +7,6 @@ import { resultOf } from './work-result.ts';
 interface Protection {
   readonly valid: boolean;
 }
-
-type Parent = Pick<AbortController, 'signal'>;
-
-const NO_PARENTS: readonly Parent[] = [];
 
 /**
  * The lifetime and the signal of one application callback, like Go's errgroup. Every primitive runs its callbacks in
@@ -21,9 +17,10 @@ const NO_PARENTS: readonly Parent[] = [];
  */
 export class WorkScope {
   readonly #protection: Protection;
-  readonly #parents: readonly Parent[];
+  readonly #source = new AbortSource();
+  /** The sources of the enclosing scopes. A reference to the parent would keep a whole chain of calls in memory. */
+  readonly #inherited: readonly AbortSource[] | undefined;
   #state: 'unstarted' | 'running' | 'returned' | 'threw' = 'unstarted';
-  #reason: LeaseholdError | undefined;
   #hasFailed = false;
   #context: AsyncResource | undefined;
   // These are created on demand, because most callers of a lock never need them.
@@ -31,10 +28,10 @@ export class WorkScope {
   #signal: AbortSignal | undefined;
   #end: PromiseWithResolvers<void> | undefined;
 
-  /** @param parents - their signals abort this scope's signal too, also after the callback has returned */
-  constructor(protection: Protection, parents = NO_PARENTS) {
+  /** @param parent - its abort reaches this scope's signal too, also after the callback has returned */
+  constructor(protection: Protection, parent?: WorkScope) {
     this.#protection = protection;
-    this.#parents = parents;
+    this.#inherited = parent && AbortSource.relevant(parent.#sources);
   }
 
   /** Runs one callback in several scopes, one for each of its holds. */
@@ -67,11 +64,10 @@ export class WorkScope {
 
   get signal(): AbortSignal {
     if (this.#signal) return this.#signal;
+    if (this.#inherited) return (this.#signal = AbortSource.signalOf(this.#sources));
     this.#controller = new AbortController();
-    if (this.#reason) this.#controller.abort(this.#reason);
-    const { signal } = this.#controller;
-    const inherited = this.#parents.map((parent) => parent.signal);
-    return (this.#signal = inherited.length === 0 ? signal : anyOf([signal, ...inherited]));
+    if (this.#source.reason) this.#controller.abort(this.#source.reason);
+    return (this.#signal = this.#controller.signal);
   }
 
   get hasStarted(): boolean {
@@ -80,6 +76,10 @@ export class WorkScope {
 
   get isRunning(): boolean {
     return this.#state === 'running';
+  }
+
+  get hasThrown(): boolean {
+    return this.#state === 'threw';
   }
 
   /** Whether the callback threw while it had its hold, and before any call of {@link abort}. */
@@ -94,9 +94,16 @@ export class WorkScope {
 
   /** Aborts the signal. The first reason stays. */
   abort(reason: LeaseholdError): void {
-    if (this.#reason) return;
-    this.#reason = reason;
-    this.inContext(() => this.#controller?.abort(reason));
+    if (this.#source.reason) return;
+    this.inContext(() => {
+      this.#source.abort(reason);
+      this.#controller?.abort(reason);
+    });
+  }
+
+  /** Frees the signals of nested scopes. Call it when the hold of a parent or a nested scope ends without an abort. */
+  seal(): void {
+    this.#source.seal();
   }
 
   /**
@@ -108,17 +115,13 @@ export class WorkScope {
     else task();
   }
 
+  get #sources(): readonly AbortSource[] {
+    return [this.#source, ...(this.#inherited ?? [])];
+  }
+
   #fail(cause: unknown): void {
-    this.#hasFailed = this.#protection.valid && !this.#reason;
+    this.#hasFailed = this.#protection.valid && !this.#source.reason;
     const message = `the callback has thrown, so the work that it started must stop: ${textOf(cause)}`;
     this.abort(new LeaseholdError('ABORTED', message, { cause }));
   }
-}
-
-/**
- * A parent may outlive millions of scopes, and only `AbortSignal.any()` lets the garbage collector unlink them. It is
- * missing in jsdom before version 26.
- */
-function anyOf(signals: AbortSignal[]): AbortSignal {
-  return Reflect.has(AbortSignal, 'any') ? AbortSignal.any(signals) : linked(signals).signal;
 }

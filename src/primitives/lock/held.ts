@@ -191,7 +191,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     if (this.#work.hasNestedRuns) return Promise.resolve();
     if (this.#state === 'held') {
       this.#end('released');
-      this.#work.endNested('released');
+      this.#work.endNested();
+      this.#work.scope.seal();
     }
     this.#releasing ??= this.#owner.release(this);
     return this.#releasing;
@@ -213,9 +214,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     }
     this.#end('downgrading');
     this.#releasing = Promise.resolve();
-    this.#work.endNested('downgraded');
+    this.#work.endNested();
     const reading = await this.#owner.downgrade(this);
     if (!reading) throw this.onDowngradeFailed();
+    // Another branch of the callback has thrown meanwhile, when `run()` had no read lock to release yet.
+    if (this.#work.scope.hasThrown) await reading.release();
     if (this.#expiresAt < Infinity) reading.endAfter(Math.max(0, this.#expiresAt - this.#now));
     return reading;
   }
@@ -225,7 +228,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#state = 'released';
     if (this.#work.scope.hasStarted) {
       reading.#work = this.#work;
-      this.#work.hold = reading;
+      this.#work.onDowngraded(reading);
     }
     return reading;
   }

@@ -1,4 +1,4 @@
-import { LeaseholdError } from '../../util/errors.ts';
+import type { LeaseholdError } from '../../util/errors.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
 import { registerHold } from '../../util/task-tracker.ts';
 import { WorkScope } from '../../util/work-scope.ts';
@@ -7,11 +7,11 @@ import type { NestedHold } from './nested-hold.ts';
 
 /** The work that relies on one hold: the callback of `run()`, and the reentrant calls inside it. */
 export class HoldWork {
-  /** A downgrade replaces the write hold by a read hold. */
-  hold: Hold;
   readonly scope: WorkScope = new WorkScope(this);
   /** Created only when running work has to stop. A shard sets its own, so that reports name the shard. */
   stopMonitor: StopMonitor | undefined;
+  #hold: Hold;
+  #isDowngraded = false;
   #loss: LeaseholdError | undefined;
   #nested: Set<NestedHold> | undefined;
   #nestedRuns = 0;
@@ -19,7 +19,12 @@ export class HoldWork {
   #leaveTask: (() => void) | undefined;
 
   constructor(hold: Hold) {
-    this.hold = hold;
+    this.#hold = hold;
+  }
+
+  /** A downgrade replaces the write hold by a read hold. */
+  get hold(): Hold {
+    return this.#hold;
   }
 
   get valid(): boolean {
@@ -41,6 +46,8 @@ export class HoldWork {
 
   /** Always false for a lock from `acquire()`, because the application may keep working after it releases that lock. */
   get isOver(): boolean {
+    // The same applies to a read lock that the callback may have passed on to its caller.
+    if (this.#isDowngraded && !this.scope.hasThrown) return false;
     return this.scope.hasStarted && !this.isRunning;
   }
 
@@ -56,22 +63,27 @@ export class HoldWork {
     this.#end?.resolve();
   }
 
+  onDowngraded(reading: Hold): void {
+    this.#hold = reading;
+    this.#isDowngraded = true;
+  }
+
   addNested(nested: NestedHold): void {
     (this.#nested ??= new Set()).add(nested);
     if (nested.keepsLock) this.#nestedRuns += 1;
   }
 
   removeNested(nested: NestedHold): void {
+    nested.scope.seal();
     if (!this.#nested?.delete(nested) || !nested.keepsLock) return;
     this.#nestedRuns -= 1;
     this.onEnd();
   }
 
   /** Ends the reentrant calls that are still open, before the hold ends under them. */
-  endNested(how: 'released' | 'downgraded'): void {
+  endNested(): void {
     for (const nested of this.#nested ?? []) {
-      const message = `lock ${nested.name} was ${how} by the enclosing run(), while a reentrant call still used it; stop the work that it protects`;
-      nested.lose(new LeaseholdError('LOST', message));
+      nested.lose();
       this.removeNested(nested);
     }
   }

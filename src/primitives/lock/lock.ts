@@ -194,8 +194,7 @@ export class Lock {
     const outer = enclosing.findLast(({ key }) => key === this.holdKey);
     if (outer?.held.valid) {
       if (!reentrant) throw reentrantError(this.name);
-      const sharing = enclosing.filter(({ hold }) => hold === outer.hold);
-      return { hold: outer.hold, scopes: sharing.map(({ scope }) => scope) };
+      return outer;
     }
     // A new hold would have a higher token, with which data from the lost hold would pass the fence.
     const loss = outer && lossOf(outer.held);

@@ -1,13 +1,13 @@
-import type { LeaseholdError } from '../../util/errors.ts';
+import { LeaseholdError } from '../../util/errors.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { registerHold } from '../../util/task-tracker.ts';
 import { WorkScope } from '../../util/work-scope.ts';
 import { HELD_MEMBERS, type Held, type Hold } from './held.ts';
 
-/** The hold that a reentrant call shares, and the scopes of the enclosing callbacks that use it. */
+/** The hold that a reentrant call shares, and the scope of the innermost callback that uses it. */
 export interface OuterHold {
   readonly hold: Hold;
-  readonly scopes: readonly WorkScope[];
+  readonly scope: WorkScope;
 }
 
 /** The handle of a reentrant call. It shares the token and the expiry of an enclosing `run()`. */
@@ -20,16 +20,16 @@ export class NestedHold implements Held {
   readonly #call: 'run' | 'acquire';
   readonly #leaveTask: (() => void) | undefined;
   #loss: LeaseholdError | undefined;
+  #isReleased = false;
 
-  constructor({ hold, scopes }: OuterHold, call: 'run' | 'acquire') {
+  constructor({ hold, scope }: OuterHold, call: 'run' | 'acquire') {
     this.name = hold.name;
     this.fence = hold.fence;
     this.#hold = hold;
     this.#call = call;
-    // The outermost scope reports a loss, also when its callback has ended.
-    this.#scope = new WorkScope(this, [...new Set([hold.work.scope, ...scopes])]);
+    this.#scope = new WorkScope(this, scope);
     this.#leaveTask = this.keepsLock ? registerHold() : undefined;
-    hold.work.addNested(this);
+    if (this.keepsLock) hold.work.addNested(this);
     NestedHold.#ownMembers(this);
   }
 
@@ -59,6 +59,11 @@ export class NestedHold implements Held {
   }
 
   get signal(): AbortSignal {
+    // An `acquire()` registers only now. Otherwise a long hold would collect all handles that nobody releases.
+    if (!this.keepsLock && !this.#isReleased && !this.#loss) {
+      if (this.valid) this.#hold.work.addNested(this);
+      else this.lose(this.#hold.loss);
+    }
     return this.#scope.signal;
   }
 
@@ -68,6 +73,7 @@ export class NestedHold implements Held {
 
   /** Never releases the lock. The callback of a nested `run()` keeps it until {@link endRun}. */
   release(): Promise<void> {
+    this.#isReleased = true;
     if (!this.keepsLock) this.#hold.work.removeNested(this);
     return Promise.resolve();
   }
@@ -82,9 +88,16 @@ export class NestedHold implements Held {
     if (this.#hold.isReleasedByCaller) await this.#hold.release();
   }
 
-  lose(loss: LeaseholdError): void {
+  lose(loss = outlivedError(this.name)): void {
     this.#loss = loss;
     this.#scope.abort(loss);
     this.#leaveTask?.();
   }
+}
+
+function outlivedError(name: string): LeaseholdError {
+  return new LeaseholdError(
+    'LOST',
+    `lock ${name} was released or downgraded by the enclosing run(), while a reentrant call still used it: await that call first`,
+  );
 }

@@ -51,7 +51,8 @@ export async function runInside<T>(
   const scopes = own.map(({ scope }) => scope);
   const all = [...enclosingHolds(), ...own];
   try {
-    const result = await WorkScope.runAll(scopes, () => enclosing.run(all, work));
+    // The scopes capture this context for abort listeners, whose calls are then nested too.
+    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work));
     for (const { held } of own) {
       const loss = lossOf(held);
       if (loss) throw loss;
