@@ -117,7 +117,7 @@ export class VirtualEnvironment implements Environment {
         if (fault !== 'a network outage') void shutDown();
         break;
       case 'a forced Pod deletion':
-        this.#deleteSessions(process);
+        deleteSessions(this.#cluster, process);
         break;
       case 'a shutdown':
         void shutDown();
@@ -127,18 +127,17 @@ export class VirtualEnvironment implements Environment {
         this.#working.delete(process);
     }
   }
+}
 
-  #deleteSessions({ events }: TestProcess): void {
-    const { handler } = this.#cluster;
-    for (const event of events) {
-      if (event.type !== 'session-started') continue;
-      handler.handle({
-        method: 'DELETE',
-        url: `/apis/coordination.k8s.io/v1/namespaces/default/leases/${event.session}`,
-        headers: { authorization: `Bearer ${handler.tokens.ofUser('admin')}` },
-        body: '',
-      });
-    }
+export function deleteSessions({ handler }: TestCluster, { events }: TestProcess): void {
+  for (const event of events) {
+    if (event.type !== 'session-started') continue;
+    handler.handle({
+      method: 'DELETE',
+      url: `/apis/coordination.k8s.io/v1/namespaces/default/leases/${event.session}`,
+      headers: { authorization: `Bearer ${handler.tokens.ofUser('admin')}` },
+      body: '',
+    });
   }
 }
 

@@ -4,6 +4,7 @@ import { Test } from '@nestjs/testing';
 import { describe } from 'vitest';
 import { currentHold, LeaseholdModule, Locked } from '../../../src/adapters/nestjs/index.ts';
 import type { Held } from '../../../src/index.ts';
+import { testCallers } from '../contract/callers.ts';
 import { testGuarantees } from '../contract/guarantees.ts';
 import {
   LOCK,
@@ -29,4 +30,5 @@ const decorated: EntryPoint = async (leasehold) => {
 
 describe('@Locked', () => {
   testGuarantees(() => VirtualEnvironment.create(decorated));
+  testCallers((leasehold) => decorated(leasehold, leasehold.clock));
 });

@@ -1,5 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 import { busyLocks } from './busy-locks.ts';
+import { callbacks } from './callbacks.ts';
 import { outages } from './outages.ts';
 import { death } from './death.ts';
 import { doubt } from './doubt.ts';
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   outages,
   terminating,
   modes,
+  callbacks,
   death,
   supervisor,
   sidecar,
