@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { AbortSource } from './abort-source.ts';
+import { reasonOf } from './abort.ts';
 import { LeaseholdError, textOf } from './errors.ts';
 import { resultOf } from './work-result.ts';
 
@@ -7,6 +8,10 @@ import { resultOf } from './work-result.ts';
 interface Protection {
   readonly valid: boolean;
 }
+
+type Parent = Pick<AbortController, 'signal'>;
+
+const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
 
 /**
  * The lifetime and the signal of one application callback, like Go's errgroup. Every primitive runs its callbacks in
@@ -18,7 +23,7 @@ interface Protection {
 export class WorkScope {
   readonly #protection: Protection;
   readonly #source = new AbortSource();
-  /** The sources of the enclosing scopes. A reference to the parent would keep a whole chain of calls in memory. */
+  /** The sources of the enclosing scopes. A reference to the parents would keep a whole chain of calls in memory. */
   readonly #inherited: readonly AbortSource[] | undefined;
   #state: 'unstarted' | 'running' | 'returned' | 'threw' = 'unstarted';
   #hasFailed = false;
@@ -28,10 +33,11 @@ export class WorkScope {
   #signal: AbortSignal | undefined;
   #end: PromiseWithResolvers<void> | undefined;
 
-  /** @param parent - its abort reaches this scope's signal too, also after the callback has returned */
-  constructor(protection: Protection, parent?: WorkScope) {
+  /** @param parents - their signals abort this scope's signal too, also after the callback has returned */
+  constructor(protection: Protection, parents?: readonly Parent[]) {
     this.#protection = protection;
-    this.#inherited = parent && AbortSource.relevant(parent.#sources);
+    const sources = parents?.flatMap((one) => (#source in one ? one.#sources : sourcesOf(one)));
+    this.#inherited = sources && AbortSource.relevant([...new Set(sources)]);
   }
 
   /** Runs one callback in several scopes, one for each of its holds. */
@@ -53,6 +59,8 @@ export class WorkScope {
       for (const scope of scopes) {
         // The context refers to those of earlier callbacks, so keeping it would leak memory.
         scope.#context = undefined;
+        // From now on, only its parents abort a nested scope.
+        if (scope.#inherited) scope.seal();
         scope.#end?.resolve();
       }
     }
@@ -64,10 +72,16 @@ export class WorkScope {
 
   get signal(): AbortSignal {
     if (this.#signal) return this.#signal;
-    if (this.#inherited) return (this.#signal = AbortSource.signalOf(this.#sources));
-    this.#controller = new AbortController();
-    if (this.#source.reason) this.#controller.abort(this.#source.reason);
-    return (this.#signal = this.#controller.signal);
+    const sources = this.#sources;
+    if (this.#inherited) {
+      this.#signal = AbortSource.signalOf(sources);
+    } else {
+      this.#controller = new AbortController();
+      if (this.#source.reason) this.#controller.abort(this.#source.reason);
+      this.#signal = this.#controller.signal;
+    }
+    sourcesBySignal.set(this.#signal, sources);
+    return this.#signal;
   }
 
   get hasStarted(): boolean {
@@ -101,7 +115,7 @@ export class WorkScope {
     });
   }
 
-  /** Frees the signals of nested scopes. Call it when the hold of a parent or a nested scope ends without an abort. */
+  /** Frees the signals of nested scopes. Call it when the hold ends without an abort. */
   seal(): void {
     this.#source.seal();
   }
@@ -124,4 +138,15 @@ export class WorkScope {
     const message = `the callback has thrown, so the work that it started must stop: ${textOf(cause)}`;
     this.abort(new LeaseholdError('ABORTED', message, { cause }));
   }
+}
+
+/** A signal that belongs to no scope gets one source, which all its scopes share. */
+function sourcesOf({ signal }: Parent): readonly AbortSource[] {
+  const known = sourcesBySignal.get(signal);
+  if (known) return known;
+  const source = new AbortSource();
+  if (signal.aborted) source.abort(reasonOf(signal));
+  else signal.addEventListener('abort', () => source.abort(reasonOf(signal)), { once: true });
+  sourcesBySignal.set(signal, [source]);
+  return [source];
 }

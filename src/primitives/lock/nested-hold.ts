@@ -27,7 +27,7 @@ export class NestedHold implements Held {
     this.fence = hold.fence;
     this.#hold = hold;
     this.#call = call;
-    this.#scope = new WorkScope(this, scope);
+    this.#scope = new WorkScope(this, [scope]);
     this.#leaveTask = this.keepsLock ? registerHold() : undefined;
     if (this.keepsLock) hold.work.addNested(this);
     NestedHold.#ownMembers(this);

@@ -115,6 +115,7 @@ export class LiveRun implements ScheduledRun {
       return await Promise.race([ended, abandoned]);
     } finally {
       this.#isOver = true;
+      this.#scope.seal();
       for (const cancel of cancels) cancel();
       for (const signal of signals) signal.removeEventListener('abort', check);
     }

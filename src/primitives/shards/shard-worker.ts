@@ -177,9 +177,7 @@ export class ShardWorker {
 
   /** Each try has its own scope, so that a failure stops what the try has started. */
   async #work(held: Held, signal: AbortSignal, monitor: StopMonitor): Promise<void> {
-    const scope = new WorkScope(held);
-    const stop = (): void => scope.abort(signal.reason as LeaseholdError);
-    signal.addEventListener('abort', stop);
+    const scope = new WorkScope(held, [{ signal }]);
     const owned: OwnedShard = {
       shard: this.shard,
       signal: scope.signal,
@@ -201,8 +199,6 @@ export class ShardWorker {
       }
       if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#backoff.reset();
       await this.#backOff(error, signal);
-    } finally {
-      signal.removeEventListener('abort', stop);
     }
   }
 

@@ -15,7 +15,7 @@ export const callbacks: Rules = {
     rule: 'and so do the signals of its nested calls',
     without: 'A nested call continues the work of a failed callback.',
     file: 'src/primitives/lock/nested-hold.ts',
-    find: 'new WorkScope(this, scope)',
+    find: 'new WorkScope(this, [scope])',
     replace: 'new WorkScope(this)',
     shownBy,
   },
