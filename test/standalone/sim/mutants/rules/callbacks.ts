@@ -67,12 +67,12 @@ export const callbacks: Rules = {
     replace: '',
     shownBy,
   },
-  'nested-run-is-no-work': {
+  'closed-under-a-nested-run': {
     rule: 'The outer `run` does not wait for it, but `close()` does',
-    without: 'close() no longer waits for a nested callback.',
+    without: 'The lock passes on while a nested callback is still stopping.',
     file: 'src/primitives/lock/hold-work.ts',
-    find: 'this.scope.isRunning || this.hasNestedRuns',
-    replace: 'this.scope.isRunning',
+    find: 'for (const { scope } of this.#nested ?? []) scope.abort(reason);',
+    replace: 'this.endNested();',
     shownBy,
   },
   'open-nested-acquire-stays-silent': {
