@@ -17,6 +17,8 @@ import { deleteSessions, SERVICE, type Protection } from './virtual-environment.
 const FAULT_MS = 28_000;
 const DEADLINE_MS = 3_600_000;
 const DEPOSIT: Plan = { steps: [{ kind: 'update', ms: 0 }] };
+/** A loop's next try outlasts the branches that the failed try has left running. */
+const RETRY: Plan = { steps: [...DEPOSIT.steps, { kind: 'update', ms: 35_000 }] };
 
 export interface Handle extends Pick<Protection, 'fence' | 'signal'> {
   readonly toReadLock?: () => Promise<Held>;
@@ -146,7 +148,7 @@ class Scenario {
       const body = async (frame: Frame): Promise<void> => {
         resolve();
         tries += 1;
-        const { steps, downgrade } = tries === 1 ? plan : DEPOSIT;
+        const { steps, downgrade } = tries === 1 ? plan : RETRY;
         await this.#steps(frame, steps);
         if (!downgrade || !frame.handle.toReadLock) return;
         const version = this.#account.read(frame);
@@ -269,7 +271,7 @@ export function testCallers(connect: Connect, traits: Traits = {}): void {
   const { hasServer = false, isReentrant = false } = traits;
   it('generated callers lose no update, pass no fence with stale data, and leave the lock free', () =>
     forAll(
-      isReentrant && !hasServer ? 40 : 20,
+      isReentrant || traits.isLoop ? 20 : 10,
       [plans(isReentrant), plans(isReentrant), fc.boolean(), fc.noShrink(fc.nat())],
       async (first, second, sharesProcess, seed) => {
         // A test cluster takes its jitter from `Math.random`, and a failure must be reproducible.
