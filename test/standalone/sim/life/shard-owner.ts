@@ -21,8 +21,8 @@ interface Ownership {
 export class ShardOwners {
   readonly #world: World;
   readonly #owners = new Map<number, Set<Ownership>>();
-  /** Maps the abort signal of a work callback to its `Ownership`. A restarted callback receives the same signal. */
-  readonly #bySignal = new WeakMap<AbortSignal, Ownership>();
+  /** A restarted callback has a new signal, but the same attempt and fence. */
+  readonly #byGrant = new Map<string, Ownership>();
 
   constructor(world: World) {
     this.#world = world;
@@ -30,14 +30,24 @@ export class ShardOwners {
 
   /** Called when the work starts, or restarts after a failure. */
   begins(process: VirtualProcess, { shard, fence, signal }: OwnedShard): Ownership {
-    const known = this.#bySignal.get(signal);
+    const { invariants, registry } = this.#world;
+    const name = `orders.shard-${String(shard)}`;
+    const attempt = attemptOf(process, name, fence);
+    const key = `${attempt} ${String(fence)}`;
+    signal.addEventListener('abort', () => {
+      // A loss ends the ownership immediately. Otherwise it ends when the work callback returns.
+      const current = this.#byGrant.get(key);
+      if (current && isLeaseholdError(signal.reason, 'LOST')) this.over(current);
+    });
+    const known = this.#byGrant.get(key);
     if (known) {
       known.isWorking = true;
       return known;
     }
-    const { invariants, registry } = this.#world;
-    const name = `orders.shard-${String(shard)}`;
-    const attempt = attemptOf(process, name, fence);
+    // Between two tries, only this event shows that the process has given up the shard.
+    const ends = (): number =>
+      process.eventsOf('shard-ended').filter((event) => event.shard === shard).length;
+    const endsBefore = ends();
     const claim: Grant = {
       name,
       who: `${process.name} (${String(fence)})`,
@@ -45,21 +55,19 @@ export class ShardOwners {
       // Use the `lost` event to detect that the shard is lost. The abort signal is not enough, because it may have been
       // aborted earlier for another reason.
       isRelied: () =>
-        process.alive && registry.isAttemptRelied(attempt) && !hasLost(process, attempt),
+        process.alive &&
+        registry.isAttemptRelied(attempt) &&
+        !hasLost(process, attempt) &&
+        (ownership.isWorking || ends() === endsBefore),
       get isStolen() {
         return registry.isStolen(attempt);
       },
     };
-    const ownership = { claim, isWorking: true };
-    this.#bySignal.set(signal, ownership);
+    const ownership: Ownership = { claim, isWorking: true };
+    this.#byGrant.set(key, ownership);
     const owners = this.#owners.get(shard) ?? new Set();
     this.#owners.set(shard, owners.add(ownership));
     this.#world.check(() => invariants.granted(claim));
-    signal.addEventListener('abort', () => {
-      // End the ownership immediately if the shard is lost or no work is running. Otherwise the ownership ends when the
-      // work callback returns.
-      if (!ownership.isWorking || isLeaseholdError(signal.reason, 'LOST')) this.over(ownership);
-    });
     return ownership;
   }
 
