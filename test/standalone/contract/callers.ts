@@ -271,7 +271,7 @@ export function testCallers(connect: Connect, traits: Traits = {}): void {
   const { hasServer = false, isReentrant = false } = traits;
   it('generated callers lose no update, pass no fence with stale data, and leave the lock free', () =>
     forAll(
-      isReentrant || traits.isLoop ? 20 : 10,
+      20,
       [plans(isReentrant), plans(isReentrant), fc.boolean(), fc.noShrink(fc.nat())],
       async (first, second, sharesProcess, seed) => {
         // A test cluster takes its jitter from `Math.random`, and a failure must be reproducible.
