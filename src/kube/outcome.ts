@@ -43,6 +43,8 @@ export interface Unknown {
   readonly status?: number;
   /** The body of a 500 response that is not a `Status` object, such as that of `/readyz`. */
   readonly text?: string;
+  /** Set if the request never left the queue of this process, which is no evidence against the server. */
+  readonly isOverloaded?: true;
   readonly error: unknown;
   readonly retryAfter: number | undefined;
 }
@@ -51,6 +53,15 @@ export interface Unknown {
 export function noResponse(error: unknown, sent = true): Unknown {
   return { kind: 'unknown', sent, error, retryAfter: undefined };
 }
+
+/** The outcome of a request that got no connection in time. */
+export const OVERLOADED: Unknown = {
+  kind: 'unknown',
+  sent: false,
+  isOverloaded: true,
+  error: 'all connections to the API server were busy',
+  retryAfter: undefined,
+};
 
 export function isMissing(outcome: Outcome<unknown>): boolean {
   return outcome.kind === 'refused' && outcome.status === 404;

@@ -60,7 +60,10 @@ export function needsLogin(failure: Failure): boolean {
   return failure.kind === 'unknown' && isLeaseholdError(failure.error, 'CONFIGURATION');
 }
 
-function explainUnknown({ error, status, sent }: Unknown): string {
+function explainUnknown({ error, status, sent, isOverloaded }: Unknown): string {
+  if (isOverloaded) {
+    return `this process is overloaded (${textOf(error)}); make fewer calls, or take its locks from a lock server (docs/guides/lock-server.md)`;
+  }
   // The request was not sent, and the error already says what is wrong with the credentials.
   if (isLeaseholdError(error, 'CONFIGURATION')) return error.message;
   if (status === 401) {

@@ -152,7 +152,6 @@ export class Session {
   readonly #published = new Map<string, string>();
   readonly #whenRenewed: (() => void)[] = [];
   readonly #clock: Clock;
-  #polledAt = -Infinity;
 
   constructor(
     deps: Deps & { api: LeaseApi; announcer: Announcer; renewEvery?: number | undefined },
@@ -348,16 +347,6 @@ export class Session {
   /** Renews immediately, to find out whether the session was revoked or deleted. */
   checkNow(): void {
     this.#keepAlive.renewNow();
-  }
-
-  /** Whether a renewal has succeeded that was sent after `moment`. If not, starts one, which concurrent polls share. */
-  pollRenewalSince(moment: number): boolean {
-    if (this.#keepAlive.expiresAt - this.ttl * 1_000 >= moment) return true;
-    if (this.#polledAt < moment) {
-      this.#polledAt = this.#clock.now();
-      this.#keepAlive.renewNow();
-    }
-    return false;
   }
 
   end(): Promise<void> {

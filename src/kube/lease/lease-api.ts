@@ -40,7 +40,15 @@ export const WRITE_TIMEOUT_MS = requestTimeout(DEFAULT_TTL_SECONDS * 1_000);
 
 export interface RequestLimits extends Pick<
   KubeRequest,
-  'deadline' | 'signal' | 'queueSignal' | 'lane' | 'isHedge' | 'isRetriedByCaller' | 'onSent'
+  | 'deadline'
+  | 'signal'
+  | 'queueSignal'
+  | 'lane'
+  | 'isHedge'
+  | 'isRetriedByCaller'
+  | 'priority'
+  | 'waitsForCaller'
+  | 'hedging'
 > {
   /**
    * The manager to record in `managedFields`. A process that writes another process's Lease uses a separate field
@@ -79,6 +87,8 @@ export interface LeaseApi {
   readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   /** Returns the cause while the API server is known not to respond. */
   outage(): Unknown | undefined;
+  /** See {@link Requests.isOverloaded}. */
+  isOverloaded(): boolean;
   /** See {@link Requests.expectEvents}. */
   expectEvents(): (() => void) | undefined;
   readonly quotaLag: QuotaLag;
@@ -90,7 +100,11 @@ export interface LeaseApi {
   replace(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
   patch(name: string, patch: LeasePatch, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Applies a JSON patch. If one of its tests fails, the API server responds with 422. */
-  jsonPatch(name: string, operations: readonly PatchOperation[]): Promise<LeaseOutcome>;
+  jsonPatch(
+    name: string,
+    operations: readonly PatchOperation[],
+    limits?: RequestLimits,
+  ): Promise<LeaseOutcome>;
   /** Deletes the Lease only if its uid and resourceVersion still match. */
   remove(lease: Lease, limits?: RequestLimits): Promise<Outcome<unknown>>;
   openWatch(
@@ -124,7 +138,10 @@ export function leaseApi(
     const once = (): Promise<Outcome<unknown>> =>
       requests.request({ deadline, path, ...request, ...limits, ...query });
     const outcome = await permissions.classify(method.toLowerCase(), once, () => get(name, limits));
-    return outcome.kind === 'done' ? validateResponse(outcome, name, method === 'DELETE') : outcome;
+    if (outcome.kind === 'done') return validateResponse(outcome, name, method === 'DELETE');
+    // The timeout is about half of the TTL. A longer backoff would block others for longer than a crash does.
+    const maxDelay = limits.deadline ?? deadline;
+    return (outcome.retryAfter ?? 0) > maxDelay ? { ...outcome, retryAfter: maxDelay } : outcome;
   };
   const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
   const create: LeaseApi['create'] = (lease, limits) =>
@@ -139,6 +156,7 @@ export function leaseApi(
     namespace,
     recentErrors: new Map(),
     outage: () => requests.outage?.(),
+    isOverloaded: () => requests.isOverloaded?.() ?? false,
     expectEvents: () => requests.expectEvents?.(),
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
@@ -151,7 +169,8 @@ export function leaseApi(
       const contentType = 'application/merge-patch+json';
       return send(name, { method: 'PATCH', body, contentType }, limits);
     },
-    jsonPatch: (name, body) => send(name, { method: 'PATCH', body, contentType: JSON_PATCH }),
+    jsonPatch: (name, body, limits) =>
+      send(name, { method: 'PATCH', body, contentType: JSON_PATCH }, limits),
     openWatch: (name, query, deadline, signal) => {
       const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
       const once = (): Promise<Outcome<WatchStream>> =>

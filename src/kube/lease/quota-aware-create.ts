@@ -1,5 +1,6 @@
 import { isMissing, type LeaseOutcome, type Refused } from '../outcome.ts';
 import { isQuotaDenial } from '../rejection.ts';
+import { HEDGED } from '../transport/hedging.ts';
 import type { LeaseApi } from './lease-api.ts';
 import { QuotaLag } from './quota-lag.ts';
 
@@ -26,8 +27,10 @@ export function withQuotaAwareCreate({
   };
   const createUnlessFound: LeaseApi['create'] = async (lease, limits): Promise<LeaseOutcome> => {
     const { name } = lease.metadata;
+    // The hedge of a read leaves no write in doubt.
+    const readLimits = limits?.hedging ? { ...limits, ...HEDGED } : limits;
     if (existing.has(name)) {
-      const read = await get(name, limits);
+      const read = await get(name, readLimits);
       if (read.kind === 'done') return alreadyExists(name);
       if (!isMissing(read)) return read.kind === 'unknown' ? { ...read, sent: false } : read;
       existing.delete(name);
@@ -36,7 +39,7 @@ export function withQuotaAwareCreate({
     if (created.kind === 'done') quotaLag.onCreated();
     if (created.kind !== 'refused') return created;
     if (created.reason === 'AlreadyExists') remember(name);
-    if (!isQuotaDenial(created) || (await get(name, limits)).kind !== 'done') return created;
+    if (!isQuotaDenial(created) || (await get(name, readLimits)).kind !== 'done') return created;
     remember(name);
     return alreadyExists(name);
   };

@@ -4,6 +4,7 @@ import { inBackground, pause, type Clock, type Random } from '../../util/clock.t
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
+import { Hedger } from './hedging.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
 /** The probe reads this Lease, which need not exist. Unlike `/version`, that also needs etcd. */
@@ -28,6 +29,7 @@ const MAX_WAIT_MS = 3_000;
 export class CircuitBreaker implements Requests {
   readonly #requests: Requests;
   readonly #monitor: ConnectionMonitor;
+  readonly #hedger = new Hedger((request, onOvertaken) => this.#send(request, onOvertaken));
   readonly #clock: Clock;
   readonly #backoff: ExponentialBackoff;
   readonly #probePath: string;
@@ -54,7 +56,7 @@ export class CircuitBreaker implements Requests {
     this.#probePath = `/apis/${LEASE_API_VERSION}/namespaces/${namespace}/leases/${PROBE_LEASE}`;
     this.#monitor = new ConnectionMonitor(requests, clock, (request) => {
       if (request.path === this.#probePath)
-        this.#probeFailure = noResponse(new Error('a probe is overdue'));
+        this.#onProbeFailed(noResponse(new Error('a probe is overdue')));
       else this.#suspect(request);
     });
   }
@@ -71,7 +73,16 @@ export class CircuitBreaker implements Requests {
     };
   }
 
-  async request<T>(request: KubeRequest): Promise<Outcome<T>> {
+  isOverloaded(): boolean {
+    return this.#requests.isOverloaded?.() ?? false;
+  }
+
+  request<T>(request: KubeRequest): Promise<Outcome<T>> {
+    const { hedging } = request;
+    return hedging ? this.#hedger.request(request, hedging) : this.#send(request);
+  }
+
+  async #send<T>(request: KubeRequest, onOvertaken?: () => void): Promise<Outcome<T>> {
     const { method, signal, queueSignal = signal, deadline } = request;
     if (request.lane !== 'heartbeats' && this.outage(method)) {
       const since = this.#clock.now();
@@ -84,9 +95,11 @@ export class CircuitBreaker implements Requests {
       if (outage) return { ...outage, sent: false };
       if (deadline) request = { ...request, deadline: deadline - (this.#clock.now() - since) };
     }
-    const outcome = await this.#monitor.request<T>(request);
-    if (outcome.kind !== 'unknown') this.reset();
-    else if (!signal?.aborted && outcome.status !== 200) {
+    const outcome = await this.#monitor.request<T>(request, onOvertaken);
+    if (outcome.kind !== 'unknown') {
+      this.#hedger.onResponse();
+      this.reset();
+    } else if (!signal?.aborted && outcome.status !== 200 && !outcome.isOverloaded) {
       this.#hasCallFailed ||= request.lane !== 'heartbeats';
       this.#suspect(request);
     }
@@ -155,6 +168,11 @@ export class CircuitBreaker implements Requests {
     if (!this.outage(method)) this.#startProbing();
   }
 
+  #onProbeFailed(cause: Unknown): void {
+    this.#probeFailure = cause;
+    this.#monitor.reportOutage(cause);
+  }
+
   #startProbing(): void {
     if (this.#probing || this.#isStopped) return;
     const probing = (this.#probing = new AbortController());
@@ -199,7 +217,7 @@ export class CircuitBreaker implements Requests {
     });
     if (signal.aborted) return;
     if (outcome.kind === 'unknown') {
-      this.#probeFailure = outcome;
+      this.#onProbeFailed(outcome);
       return;
     }
     probing.abort();

@@ -1,44 +1,53 @@
 import type { Clock } from '../../util/clock.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
-import { noResponse, type Outcome } from '../outcome.ts';
+import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
+import { OverduePolicy } from './overdue.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
-/** A request is overdue after this time, or after `LATENCY_FACTOR` times the recent latency if that is longer. */
-const MIN_OVERDUE_MS = 1_000;
-const LATENCY_FACTOR = 3;
-/** How long a slow response counts as the recent latency. */
-const LATENCY_WINDOW_MS = 30_000;
 /** Each replacement reopens all watches, so a lossy network must not cause one after another. */
 const MIN_REPLACE_INTERVAL_MS = 10_000;
 
-type Sent = Omit<KubeRequest, 'query' | 'body'>;
+interface Sent extends Omit<KubeRequest, 'query' | 'body'> {
+  /** The API server opens watches from its cache, so that response says nothing about other requests. */
+  readonly isWatch?: true;
+}
+
+interface Hooks {
+  readonly signal: AbortSignal;
+  readonly onSent: () => void;
+  readonly onEnded: () => void;
+}
 
 interface InFlight {
   readonly request: Sent;
-  readonly sentAt: number;
+  /** Infinity while the request waits in this process. */
+  sentAt: number;
   readonly abort: AbortController;
+  readonly onOvertaken: (() => void) | undefined;
 }
 
 /**
- * Replaces dead connections. After a failover, the open connections can stay silent while new ones work. A slow server
- * is silent too, so the evidence is a request that has no response although a later one of the same kind has.
+ * Finds overdue requests, and replaces dead connections. After a failover, the open connections can stay silent while
+ * new ones work. A slow server is silent too, so the evidence is a request that has no response although a later one
+ * of the same kind has.
  */
 export class ConnectionMonitor {
   readonly #requests: Requests;
   readonly #clock: Clock;
   readonly #onOverdue: (request: Sent) => void;
-  /** The requests in flight that are not {@link isQueued}, oldest first. */
-  readonly #unqueued = new Set<InFlight>();
+  /** The renewals, probes, campaigns and hedges in flight, oldest first. */
+  readonly #sentinels = new Set<InFlight>();
   readonly #overdue = new Set<InFlight>();
   /** Each function breaks one open watch. */
   readonly #watches = new Set<() => void>();
-  #slowest = { latencyMs: 0, at: -Infinity };
+  readonly #policy: OverduePolicy;
   #replacedAt = -Infinity;
 
   constructor(requests: Requests, clock: Clock, onOverdue: (request: Sent) => void) {
     this.#requests = requests;
     this.#clock = clock;
     this.#onOverdue = onOverdue;
+    this.#policy = new OverduePolicy(clock);
   }
 
   /** Whether a request is overdue that its caller does not hedge. */
@@ -46,17 +55,28 @@ export class ConnectionMonitor {
     return [...this.#overdue].some(({ request }) => !request.isRetriedByCaller);
   }
 
-  request<T>(request: KubeRequest): Promise<Outcome<T>> {
-    return this.#track(request, (signal) => this.#requests.request<T>({ ...request, signal }));
+  /** @param onOvertaken - called while the request is overdue, whenever a later request gets a response */
+  request<T>(request: KubeRequest, onOvertaken?: () => void): Promise<Outcome<T>> {
+    return this.#track(
+      request,
+      (hooks) => this.#requests.request<T>({ ...request, ...hooks }),
+      onOvertaken,
+    );
   }
 
   async openWatch(
     ...[path, query, deadline, signal]: Parameters<Requests['openWatch']>
   ): Promise<Outcome<WatchStream>> {
-    const outcome = await this.#track({ method: 'GET', path, signal }, (own) =>
-      this.#requests.openWatch(path, query, deadline, own),
-    );
+    const outcome = await this.#track({ method: 'GET', path, signal, isWatch: true }, (hooks) => {
+      hooks.onSent();
+      return this.#requests.openWatch(path, query, deadline, hooks.signal);
+    });
     return outcome.kind === 'done' ? { ...outcome, body: this.#breakable(outcome.body) } : outcome;
+  }
+
+  /** Passes the failure of a probe on to the callers of the overdue requests. */
+  reportOutage(cause: Unknown): void {
+    for (const { request } of this.#overdue) request.hedging?.onOutage?.(cause);
   }
 
   /** Aborts the overdue requests, whose callers may have stopped waiting for them. */
@@ -66,35 +86,56 @@ export class ConnectionMonitor {
 
   async #track<T>(
     request: Sent,
-    send: (signal: AbortSignal) => Promise<Outcome<T>>,
+    send: (hooks: Hooks) => Promise<Outcome<T>>,
+    onOvertaken?: () => void,
   ): Promise<Outcome<T>> {
-    const { signal } = request;
-    const call = { request, sentAt: this.#clock.now(), abort: new AbortController() };
+    const { signal, method } = request;
+    const call = { request, sentAt: Infinity, abort: new AbortController(), onOvertaken };
     const abort = (): void => call.abort.abort();
     if (signal?.aborted) abort();
     signal?.addEventListener('abort', abort);
-    if (!isQueued(request)) this.#unqueued.add(call);
-    const cancel = this.#clock.schedule(this.#overdueMsAt(call.sentAt), () => {
-      this.#overdue.add(call);
-      if (call.sentAt < this.#replacedAt) giveUp(call);
-      else this.#onOverdue(request);
-    });
-    const outcome = await send(call.abort.signal);
-    cancel();
+    let cancel: (() => void) | undefined;
+    const onSent = (): void => {
+      call.sentAt = this.#clock.now();
+      if (!isBulk(request)) this.#sentinels.add(call);
+      cancel = this.#policy.schedule(method, call.sentAt, () => {
+        this.#overdue.add(call);
+        if (call.sentAt < this.#replacedAt) giveUp(call);
+        else this.#onOverdue(request);
+      });
+    };
+    const untrack = (): void => {
+      cancel?.();
+      this.#overdue.delete(call);
+      this.#sentinels.delete(call);
+    };
+    const outcome = await send({ signal: call.abort.signal, onSent, onEnded: untrack });
+    untrack();
     signal?.removeEventListener('abort', abort);
-    this.#overdue.delete(call);
-    if (this.#unqueued.delete(call) && outcome.kind !== 'unknown') this.#onResponse(call, outcome);
+    if (outcome.kind !== 'unknown' && !request.isWatch) this.#onResponse(call, outcome);
     const isGivenUp = outcome.kind === 'unknown' && call.abort.signal.aborted && !signal?.aborted;
     return isGivenUp ? noResponse(deadConnection(), outcome.sent) : outcome;
   }
 
-  #onResponse({ request, sentAt }: InFlight, outcome: Outcome<unknown>): void {
+  #onResponse(call: InFlight, outcome: Outcome<unknown>): void {
+    const { request, sentAt } = call;
     const now = this.#clock.now();
-    if (now - sentAt >= this.#latencyAt(now)) this.#slowest = { latencyMs: now - sentAt, at: now };
+    this.#policy.record(isBulk(request) ? request.method : 'server', now - sentAt, now);
+    if (!isBulk(request)) this.#checkConnections(call, outcome, now);
+    if (outcome.status === 429) return;
+    for (const earlier of this.#overdue) {
+      // This response may have raised the limit, as the first one after a stall does.
+      const limitMs = this.#policy.limitMs(earlier.request.method, now);
+      const isOvertaken = sentAt - earlier.sentAt >= limitMs / 2;
+      if (isOvertaken && !earlier.abort.signal.aborted) earlier.onOvertaken?.();
+    }
+  }
+
+  #checkConnections({ request, sentAt }: InFlight, outcome: Outcome<unknown>, now: number): void {
     if (now < this.#replacedAt + MIN_REPLACE_INTERVAL_MS) return;
-    for (const earlier of this.#unqueued) {
+    for (const earlier of this.#sentinels) {
       // Half of the time is enough, because a renewal may be hedged shortly before it is overdue.
-      if (sentAt - earlier.sentAt < this.#overdueMsAt(now) / 2) return;
+      if (sentAt - earlier.sentAt < this.#policy.limitMs(request.method, now) / 2) return;
       if (earlier.sentAt >= this.#replacedAt && overtakes(request, outcome, earlier.request)) {
         this.#replaceConnections(now);
         return;
@@ -133,18 +174,10 @@ export class ConnectionMonitor {
       },
     };
   }
-
-  #latencyAt(now: number): number {
-    return now - this.#slowest.at < LATENCY_WINDOW_MS ? this.#slowest.latencyMs : 0;
-  }
-
-  #overdueMsAt(now: number): number {
-    return Math.max(MIN_OVERDUE_MS, LATENCY_FACTOR * this.#latencyAt(now));
-  }
 }
 
-/** Whether the request may wait long for a connection. Its duration then says nothing about the server. */
-function isQueued({ lane = 'requests' }: Sent): boolean {
+/** Whether the request is one of a call. There are so many of those that a single slow one says little about the server. */
+function isBulk({ lane = 'requests' }: Sent): boolean {
   return lane === 'requests';
 }
 

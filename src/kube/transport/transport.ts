@@ -3,9 +3,10 @@ import { pause, type Clock } from '../../util/clock.ts';
 import { parseResponse, type HttpResponse, type ResponseHeaders } from './response.ts';
 import { MAX_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
 import { Endpoint, type RequestHeaders } from './endpoint.ts';
-import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
+import { noResponse, OVERLOADED, type Outcome, type Unknown } from '../outcome.ts';
 import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
-import { RequestSemaphore } from './request-semaphore.ts';
+import type { HedgeOptions } from './hedging.ts';
+import { RequestQueue, type Priority } from './request-queue.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { withCommonMetadata, type CommonMetadata } from '../common-metadata.ts';
@@ -24,7 +25,15 @@ export interface KubeRequest {
   readonly queueSignal?: AbortSignal | undefined;
   /** Called whenever the request has left the queues of this process. */
   readonly onSent?: () => void;
+  /** Called whenever a try has ended. The request may then wait in this process to be sent again. */
+  readonly onEnded?: () => void;
   readonly lane?: Lane;
+  /** The default is `finish` for a DELETE, and otherwise `normal`. */
+  readonly priority?: Priority;
+  /** Whether the request waits for a connection until `queueSignal` aborts. That wait does not count towards `deadline`. */
+  readonly waitsForCaller?: boolean;
+  /** If set, the client sends the request a second time if it seems lost. */
+  readonly hedging?: HedgeOptions;
   /** Whether an earlier request for the same purpose has no response yet. This one then opens a new connection. */
   readonly isHedge?: boolean;
   /** Whether to return a 429 at once, instead of waiting for `Retry-After` and sending the request again. */
@@ -51,6 +60,8 @@ export interface Requests {
    * dead, so the client then probes for the end of the outage.
    */
   expectEvents?(): () => void;
+  /** Whether calls are waiting for a connection. */
+  isOverloaded?(): boolean;
   /** Closes the connections that later requests and watches would reuse. */
   dropConnections?(): void;
   close(): void;
@@ -82,7 +93,7 @@ export class Transport implements Requests {
   readonly #clock: Clock;
   readonly #limit: number | undefined;
   readonly #sockets: Sockets;
-  readonly #semaphores: Record<Lane, RequestSemaphore>;
+  readonly #queues: Record<Lane, RequestQueue>;
   readonly #endpoint: Endpoint;
   readonly #watches: WatchConnections;
   #droppedAt = -Infinity;
@@ -99,11 +110,11 @@ export class Transport implements Requests {
     this.#clock = clock;
     this.#limit = limit;
     this.#sockets = new Sockets(access, clock, maxSockets);
-    this.#semaphores = {
-      requests: new RequestSemaphore(maxSockets.requests, clock),
-      heartbeats: new RequestSemaphore(maxSockets.heartbeats, clock),
-      campaigns: new RequestSemaphore(maxSockets.campaigns, clock),
-      watches: new RequestSemaphore(maxSockets.watches, clock),
+    this.#queues = {
+      requests: new RequestQueue(maxSockets.requests, clock),
+      heartbeats: new RequestQueue(maxSockets.heartbeats, clock),
+      campaigns: new RequestQueue(maxSockets.campaigns, clock),
+      watches: new RequestQueue(maxSockets.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
     this.#watches = new WatchConnections(
@@ -117,11 +128,12 @@ export class Transport implements Requests {
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
     const { deadline: own = this.#limit ?? DEFAULT_DEADLINE_MS } = request;
-    const deadline = this.#clock.now() + Math.min(own, this.#limit ?? own);
+    const deadline = { at: this.#clock.now() + Math.min(own, this.#limit ?? own) };
     let refusedCredentials = false;
     let resent = false;
     for (;;) {
       const outcome = await this.#sendWithPermit<T>(request, deadline, refusedCredentials);
+      request.onEnded?.();
       // Retry a write after a 401 only if the API server itself sent the 401. If a gateway sent the 401, the write may
       // have been applied.
       const isSafeToRetry = outcome.kind === 'refused' || request.method === 'GET';
@@ -131,7 +143,7 @@ export class Transport implements Requests {
       }
       if (outcome.kind === 'refused' && outcome.status === 429 && !request.isRetriedByCaller) {
         const wait = outcome.retryAfter ?? 1_000;
-        if (this.#clock.now() + wait >= deadline || request.signal?.aborted) return outcome;
+        if (this.#clock.now() + wait >= deadline.at || request.signal?.aborted) return outcome;
         await pause(this.#clock, wait, request.queueSignal ?? request.signal);
         if (request.queueSignal?.aborted) return outcome;
         continue;
@@ -153,6 +165,10 @@ export class Transport implements Requests {
     return this.#watches.open(path, query, deadline, signal);
   }
 
+  isOverloaded(): boolean {
+    return this.#queues.requests.isBacklogged;
+  }
+
   dropConnections(): void {
     this.#droppedAt = this.#clock.now();
     this.#watches.dropShared();
@@ -166,31 +182,29 @@ export class Transport implements Requests {
 
   async #sendWithPermit<T>(
     request: KubeRequest,
-    deadline: number,
+    deadline: { at: number },
     refusedCredentials: boolean,
   ): Promise<Outcome<T>> {
-    const lane = request.lane ?? 'requests';
-    const semaphore = this.#semaphores[lane];
-    const isExpired = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
-    const timeout = deadline - this.#clock.now();
-    if (isExpired(timeout)) return notSent('the deadline has passed');
-    const permit = semaphore.acquire(timeout, request.queueSignal ?? request.signal);
-    if (!(await permit)) return notSent('the deadline has passed');
+    const { method, signal, queueSignal = signal, lane = 'requests', waitsForCaller } = request;
+    const { priority = method === 'DELETE' ? 'finish' : 'normal' } = request;
+    const timeout = deadline.at - this.#clock.now();
+    if (timeout <= 0 || signal?.aborted) return notSent('the deadline has passed');
+    const queued = this.#queues[lane].acquire(
+      priority,
+      waitsForCaller ? Infinity : timeout,
+      queueSignal,
+    );
+    const release = await queued;
+    if (!release) return OVERLOADED;
     try {
-      const left = deadline - this.#clock.now();
-      if (isExpired(left)) return notSent('the deadline has passed');
-      if (
-        permit !== true &&
-        lane === 'requests' &&
-        left <= Math.min(MIN_REMAINING_MS, timeout / 2)
-      ) {
-        return notSent(
-          'the request was not sent, because earlier requests of this process took too long',
-        );
-      }
+      if (waitsForCaller) deadline.at = this.#clock.now() + timeout;
+      const left = deadline.at - this.#clock.now();
+      const hasWaited = queued instanceof Promise && lane === 'requests';
+      if (hasWaited && left <= Math.min(MIN_REMAINING_MS, timeout / 2)) return OVERLOADED;
+      if (left <= 0 || signal?.aborted) return notSent('the deadline has passed');
       return await this.#sendOnce<T>(request, left, refusedCredentials);
     } finally {
-      semaphore.release();
+      release();
     }
   }
 
@@ -245,9 +259,10 @@ export class Transport implements Requests {
     const { method, path, query, contentType = 'application/json' } = request;
     const metadata = method === 'POST' ? this.metadata : undefined;
     const body = metadata ? withCommonMetadata(metadata, path, request.body) : request.body;
-    // Pass the remaining time as the server-side timeout. The server then gives up no later than the client, which
-    // leaves fewer writes with an unknown outcome.
-    const timeout = `timeout=${String(Math.max(1, Math.ceil(left)))}ms`;
+    // API Priority and Fairness queues a request for a quarter of this timeout. A renewal may use all of its time for
+    // that. Other requests get their 429 earlier, because a timeout would leave their outcome unknown.
+    const factor = request.lane === 'heartbeats' ? 4 : 3;
+    const timeout = `timeout=${String(Math.max(1, Math.ceil(factor * left)))}ms`;
     const queryString = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
     return {
       method,

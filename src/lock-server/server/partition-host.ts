@@ -1,5 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-import { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
+import { AsyncSemaphore } from '../../util/async-semaphore.ts';
 import { Admission, type ClientListStore } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -90,7 +90,7 @@ export class LockServerHost implements ConnectionOwner {
   readonly #connections = new Set<Connection>();
   /** Connections that are not authenticated yet, oldest first. */
   readonly #unauthenticated = new Set<Connection>();
-  readonly #reads: RequestSemaphore;
+  readonly #reads: AsyncSemaphore;
   readonly #clients = new Map<string, Client>();
   readonly #served = new Map<number, ServedPartition>();
   #isClosed = false;
@@ -113,7 +113,7 @@ export class LockServerHost implements ConnectionOwner {
 
   constructor(options: HostOptions) {
     this.#options = options;
-    this.#reads = new RequestSemaphore(MAX_CONCURRENT_READS, options.clock);
+    this.#reads = new AsyncSemaphore(MAX_CONCURRENT_READS, options.clock);
     this.#checkedAt = options.clock.now();
     this.#scheduleExpiryCheck();
   }

@@ -15,15 +15,9 @@ import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { unlessObserved } from '../../kube/lease/unless-observed.ts';
+import { HEDGED } from '../../kube/transport/hedging.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import {
-  isConflict,
-  isMissing,
-  noResponse,
-  type Failure,
-  type LeaseOutcome,
-} from '../../kube/outcome.ts';
+import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -241,16 +235,12 @@ export class Campaign {
   }
 
   async #send(lease: Lease | undefined, sentAt: number): Promise<LeaseOutcome> {
-    const { api, deps } = this.#candidate.context;
+    const { api } = this.#candidate.context;
     const acquireTime = this.#nextAcquireTime();
     const next = this.#takenLease(lease, acquireTime);
     this.#announce(acquireTime);
-    const limits = this.#requestOptions();
-    const response = lease ? api.replace(next, limits) : api.create(next, limits);
-    const outcome = await unlessObserved(this.#view, deps.clock, response, () => {
-      const isStored = this.#view.state()?.lease?.spec?.acquireTime === acquireTime;
-      return isStored ? noResponse(new Error('the response is overdue')) : undefined;
-    });
+    const limits = { ...this.#requestOptions(), ...HEDGED };
+    const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));
     if (outcome.kind === 'unknown' && outcome.sent)
       this.#unconfirmedWrites.set(acquireTime, sentAt);
     else if (outcome.kind !== 'done') this.#onWriteFailed(acquireTime);

@@ -3,7 +3,7 @@ import { positionFor, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../../kube/outcome.ts';
 import { guardReportsFull } from '../../kube/principal.ts';
-import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
+import { HEDGED } from '../../kube/transport/hedging.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -11,7 +11,7 @@ import { FullQueue, MAX_WAITERS } from './full-queue.ts';
 import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
-import { grantedVersion, locateAttempt, type AttemptPosition } from './attempt-position.ts';
+import { locateAttempt, type AttemptPosition } from './attempt-position.ts';
 import { release } from './release.ts';
 import {
   create,
@@ -71,7 +71,7 @@ export async function acquire(
     const { view } = target;
     const mayBeFree = !view.watching && !view.state()?.lease;
     // Fast path: most locks are free, so a single CREATE acquires them.
-    const created = mayBeFree ? await step(() => create(target, attempt, signal)) : undefined;
+    const created = mayBeFree ? await step(() => createInTurn(target, attempt, signal)) : undefined;
     const grant =
       created && !('failure' in created)
         ? created
@@ -79,6 +79,15 @@ export async function acquire(
     if (isUsable(grant)) return grant;
     await endLostAttempt(target, attempt);
   }
+}
+
+/** A timeout in the request queue would cost the call its place there, so only the caller ends that wait. */
+function createInTurn(
+  target: LockTarget,
+  attempt: Attempt,
+  queueSignal: AbortSignal,
+): Promise<Grant | CreateFailure> {
+  return create(target, attempt, { queueSignal, waitsForCaller: true });
 }
 
 /** The session may have expired while the lock was granted, for example during a process pause. */
@@ -244,7 +253,7 @@ class Acquisition {
   }
 
   async #create(): Promise<Grant | undefined> {
-    const created = await create(this.#target, this.#attempt, this.#signal);
+    const created = await createInTurn(this.#target, this.#attempt, this.#signal);
     return 'failure' in created ? this.#afterFailedCreate(created) : created;
   }
 
@@ -287,7 +296,7 @@ class Acquisition {
     if (!settlement) return false;
     // Set this before the write, so that `#withdraw()` removes the entry if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
-    const outcome = await this.#unlessGranted(writeSettlement(this.#target, record, settlement));
+    const outcome = await writeSettlement(this.#target, record, settlement);
     if (outcome.kind === 'done') return true;
     markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);
     if (isConflict(outcome) || isMissing(outcome)) this.#enterConflicts += 1;
@@ -344,7 +353,7 @@ class Acquisition {
   async #settleIfDue(found: AttemptPosition & { kind: 'absent' | 'waiting' }): Promise<boolean> {
     const settlement = this.#monitor.dueSettlement(found);
     if (!settlement) return false;
-    const outcome = await this.#unlessGranted(settleNow(this.#target, found.record, settlement));
+    const outcome = await settleNow(this.#target, found.record, settlement);
     if (outcome.kind === 'done') this.#retryPolicy.reset();
     else await this.#afterFailure(outcome, 'settle');
     return true;
@@ -361,15 +370,7 @@ class Acquisition {
   }
 
   #read(): Promise<Outcome<unknown>> {
-    return this.#unlessGranted(this.#target.view.read({ queueSignal: this.#signal }));
-  }
-
-  /** Once this attempt holds the lock, the response to a read or a compare-and-swap no longer matters. */
-  #unlessGranted(response: Promise<Outcome<unknown>>): Promise<Outcome<unknown>> {
-    const { view, context } = this.#target;
-    return unlessObserved(view, context.deps.clock, response, () =>
-      grantedVersion(view, this.#attempt) === undefined ? undefined : observedAs('granted'),
-    );
+    return this.#target.view.read({ ...HEDGED, queueSignal: this.#signal });
   }
 
   /** Waits for the backoff delay, or until the record changes. */

@@ -1,4 +1,4 @@
-import { LeaseholdError, unlessThrown } from '../../util/errors.ts';
+import { LeaseholdError } from '../../util/errors.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { Attempt } from './context.ts';
@@ -41,12 +41,6 @@ export function locateAttempt(view: LeaseView, attempt: Attempt): AttemptPositio
   return index === -1
     ? { kind: 'absent', record, version }
     : { kind: 'waiting', record, version, index };
-}
-
-/** The version for the fencing token, if the cached Lease is a record with this attempt as a holder. */
-export function grantedVersion(view: LeaseView, attempt: Attempt): bigint | undefined {
-  const found = unlessThrown(() => locateAttempt(view, attempt));
-  return found?.kind === 'holding' ? found.version : undefined;
 }
 
 function checkReadable(record: LockRecord): void {

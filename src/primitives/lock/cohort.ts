@@ -1,14 +1,16 @@
 import { linked } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
+import { Deque } from '../../util/deque.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
 import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
+import { OVERLOADED } from '../../kube/outcome.ts';
+import { errorOf } from '../../kube/status-error.ts';
 import { acquire } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { watchDeadlocks } from './deadlock-watch.ts';
 import { heldBy, describeLocalHold } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
-import { LocalQueue } from './local-queue.ts';
 import { PendingTries, type LocalUse } from './pending-tries.ts';
 import { Rejoin, type Rejoined } from './rejoin.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
@@ -31,9 +33,15 @@ const WATCH_LINGERS_MS = 5_000;
 /** After a rejoin has failed, typically by a conflict with other joins, the process joins separately for this long. */
 const REJOIN_BACKOFF_MS = 10_000;
 
+interface Waiter extends Caller {
+  readonly resolve: (held: Held) => void;
+  readonly reject: (error: unknown) => void;
+}
+
 /** The running acquisition, on behalf of the first caller in the local queue. */
 interface PendingAcquisition {
   readonly weight: number | undefined;
+  readonly isFollowUp: boolean;
   readonly cancellation: AbortController;
   attempt?: Attempt;
   /**
@@ -65,7 +73,7 @@ export class Cohort implements Granter {
   readonly target: LockTarget;
   readonly #sharing: Sharing;
   readonly #onIdle: () => void;
-  readonly #waiters = new LocalQueue();
+  readonly #waiters = new Deque<Waiter>();
   #acquiring: PendingAcquisition | undefined;
   /** This process's holder entries for the lock, including entries that are being released. */
   readonly #entries = new Set<HolderEntry>();
@@ -95,7 +103,10 @@ export class Cohort implements Granter {
   }
 
   errorSince(moment: number): LeaseholdError | undefined {
-    return recentErrorOf(this.target.context, this.target.name.lease, moment);
+    const { context, name } = this.target;
+    const error = recentErrorOf(context, name.lease, moment);
+    if (error || !context.api.isOverloaded() || this.heldBy() !== undefined) return error;
+    return errorOf(OVERLOADED, `create lock ${name.lease}`);
   }
 
   heldBy(): string | undefined {
@@ -116,12 +127,11 @@ export class Cohort implements Granter {
       reject(closed());
       return () => undefined;
     }
-    const waiter = { ...caller, resolve, reject };
-    this.#waiters.add(waiter);
+    const leave = this.#waiters.push({ ...caller, resolve, reject });
     this.#tryCancellation?.abort();
     this.#dispatch();
     return () => {
-      if (!this.#waiters.leave(waiter)) return undefined;
+      if (!leave()) return undefined;
       const acquiring = this.#acquiring;
       this.#dispatch();
       return acquiring?.cancellation.signal.aborted ? acquiring.over : undefined;
@@ -146,7 +156,7 @@ export class Cohort implements Granter {
     const { signal: stop, unlink } = linked([tryCancellation.signal, signal]);
     let attempt: Attempt | undefined;
     try {
-      const target = this.#targetFor(caller.weight);
+      const target = this.#targetFor(caller);
       const trying = tryOnce(target, stop, caller.data, (own) => (attempt = own));
       const grant = await this.#track(trying);
       this.#tries.settleAll(true);
@@ -183,7 +193,7 @@ export class Cohort implements Granter {
       if (hold.work.isOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
       return;
     }
-    const next = isOpen && this.#mayJoin(entry) ? this.#waiters.take() : undefined;
+    const next = isOpen && this.#mayJoin(entry) ? this.#waiters.shift() : undefined;
     if (next) next.resolve(entry.createHold(this, next, 'local', hold));
     else await this.#releaseHold(entry, hold);
     this.#dispatch();
@@ -212,7 +222,7 @@ export class Cohort implements Granter {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#cancelLinger();
-    for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
+    for (const waiter of this.#waiters.drain()) waiter.reject(closed());
     this.#acquiring?.cancellation.abort();
     // A listener of the event `acquired` may have called `close()`. Yield once, so that the grant completes first.
     await Promise.resolve();
@@ -273,9 +283,16 @@ export class Cohort implements Granter {
   }
 
   /** @param releasing - resolves when the release that rejoins the queue has ended */
-  #startAcquisition({ weight, data }: Caller, releasing?: Promise<Rejoined | undefined>): void {
+  #startAcquisition(
+    { weight, isFollowUp, data }: Caller,
+    releasing?: Promise<Rejoined | undefined>,
+  ): void {
     this.#cancelLinger();
-    const acquiring: PendingAcquisition = { weight, cancellation: new AbortController() };
+    const acquiring: PendingAcquisition = {
+      weight,
+      isFollowUp,
+      cancellation: new AbortController(),
+    };
     this.#acquiring = acquiring;
     acquiring.over = inBackground(this.#clock, () =>
       this.#track(this.#acquire(acquiring, data, releasing)),
@@ -284,7 +301,7 @@ export class Cohort implements Granter {
 
   #admitWaiters(entry: HolderEntry, isNew = false): void {
     while (this.#waiters.first && this.#mayJoin(entry, isNew) && entry.isOpen) {
-      const waiter = this.#waiters.take();
+      const waiter = this.#waiters.shift();
       waiter?.resolve(entry.createHold(this, waiter, 'local'));
     }
   }
@@ -295,7 +312,7 @@ export class Cohort implements Granter {
     releasing: Promise<Rejoined | undefined> | undefined,
   ): Promise<void> {
     const { weight, cancellation } = acquiring;
-    const target = this.#targetFor(weight);
+    const target = this.#targetFor(acquiring);
     let grant: Grant | undefined;
     try {
       grant = await acquire(target, cancellation.signal, data, {
@@ -313,7 +330,7 @@ export class Cohort implements Granter {
       // Do not pass on the error of a canceled acquisition. Callers that arrived after the cancellation get a new
       // acquisition instead.
       if (!cancellation.signal.aborted) {
-        for (const waiter of this.#waiters.takeAll()) waiter.reject(error);
+        for (const waiter of this.#waiters.drain()) waiter.reject(error);
       }
     }
     this.#acquiring = undefined;
@@ -323,7 +340,7 @@ export class Cohort implements Granter {
       const entry = this.#addEntry(target, grant);
       // Give the entry to the first waiting caller only if that caller wants the granted number of permits. The caller
       // that started the acquisition may have given up meanwhile.
-      const first = this.#waiters.first?.weight === weight ? this.#waiters.take() : undefined;
+      const first = this.#waiters.first?.weight === weight ? this.#waiters.shift() : undefined;
       first?.resolve(entry.createHold(this, first, grant.how));
       if (first) this.#admitWaiters(entry, true);
       else await this.#releaseEntry(entry);
@@ -331,9 +348,9 @@ export class Cohort implements Granter {
     this.#dispatch();
   }
 
-  #targetFor(weight: number | undefined): LockTarget {
-    const { spec } = this.target;
-    return weight === undefined ? this.target : { ...this.target, spec: { ...spec, weight } };
+  #targetFor({ weight, isFollowUp }: Pick<Caller, 'weight' | 'isFollowUp'>): LockTarget {
+    const target = isFollowUp ? { ...this.target, isFollowUp } : this.target;
+    return weight === undefined ? target : { ...target, spec: { ...target.spec, weight } };
   }
 
   #addEntry(target: LockTarget, grant: Grant): HolderEntry {

@@ -50,6 +50,8 @@ export interface LockTarget {
   readonly name: LeaseName;
   readonly spec: HoldSpec;
   readonly view: LeaseView;
+  /** See `Caller.isFollowUp`. */
+  readonly isFollowUp?: boolean;
 }
 
 /** The result of a successful attempt to acquire a lock: the lock's Lease lists the attempt as a holder. */

@@ -15,7 +15,7 @@ export async function createWithinQuota(
   const { context, name } = target;
   let retryPolicy: RetryPolicy | undefined;
   for (;;) {
-    const created = await create(target, attempt, signal);
+    const created = await create(target, attempt, { queueSignal: signal });
     if (!('failure' in created)) {
       retryPolicy?.reset();
       return created;

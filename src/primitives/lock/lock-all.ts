@@ -98,7 +98,7 @@ export class LockAll<N extends string = string> {
     const holds: Held[] = [];
     try {
       for (const { lock } of this.#locks) {
-        const held = await lock.tryAcquire(each);
+        const held = await lock.tryWhileHolding(holds, each);
         if (!held) {
           // If the caller's signal aborts, the releases continue in the background.
           await unlessAborted(releaseAll(holds), options.signal);

@@ -148,7 +148,12 @@ export class Lock {
    * 5 s if the API server does not respond
    */
   async tryAcquire(options: TryOptions = {}): Promise<Held | undefined> {
-    return tryHold(this.#backend, options, this.#requestOf(options));
+    return this.tryWhileHolding([], options);
+  }
+
+  /** @internal See {@link acquireWhileHolding}. */
+  tryWhileHolding(acquired: readonly Held[], options: TryOptions): Promise<Held | undefined> {
+    return tryHold(this.#backend, options, this.#requestOf(options, acquired));
   }
 
   /**

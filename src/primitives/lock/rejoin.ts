@@ -1,3 +1,4 @@
+import type { RequestLimits } from '../../kube/lease/lease-api.ts';
 import type { Outcome } from '../../kube/outcome.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { remainingQueue, type RecordUpdate } from '../../protocol/settle.ts';
@@ -52,7 +53,11 @@ export class Rejoin {
   }
 
   /** Sends the release with the new queue entry. */
-  async write(record: LockRecord, settlement: RecordUpdate): Promise<Outcome<unknown>> {
+  async write(
+    record: LockRecord,
+    settlement: RecordUpdate,
+    limits: RequestLimits,
+  ): Promise<Outcome<unknown>> {
     const target = this.#target;
     const attempt = this.#session.newAttempt(target.name.lease, this.#data);
     this.#result = { attempt, uid: record.uid, changes: target.view.changes };
@@ -62,7 +67,7 @@ export class Rejoin {
       ...queueAnnotation(target, attempt, record.version, position),
     };
     // A handover patch would not conflict with a concurrent join, which the new entry could then overtake.
-    const outcome = await writeSettlement(target, record, { ...settlement, annotations });
+    const outcome = await writeSettlement(target, record, { ...settlement, annotations }, limits);
     if (outcome.kind === 'done') {
       const lock = target.name.original;
       target.context.deps.observe({ type: 'waiting', lock, attempt: attempt.id, position });

@@ -1,13 +1,12 @@
 import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
-import { noResponse, type Failure, type Outcome } from '../../kube/outcome.ts';
+import type { Failure, Outcome } from '../../kube/outcome.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
 import { isTemporary } from '../../kube/status-error.ts';
 import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
-import { WRITE_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
+import type { RequestLimits } from '../../kube/lease/lease-api.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { MAX_REJECTIONS, planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
@@ -18,8 +17,6 @@ import { handOver, hasEntry, removeEntries, writeSettlement } from './writes.ts'
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
 const BACKOFF = { initialMs: 20, maxMs: 1_000 };
-/** A release without a response is hedged once after this time, because it may have been lost as an outage ended. */
-const HEDGE_AFTER_MS = 2_000;
 
 interface ReleaseOptions {
   /** If given, the release is retried at a low rate until this signal aborts, even though the session is lost. */
@@ -59,7 +56,7 @@ export async function release(
       if (!hasEntry(lease, id)) return { result: 'absent' };
       return {
         write: () => writeRelease(target, attempt, record, backoff, rejoin),
-        done: (body) => (body === 'absent' ? body : 'gone'),
+        done: () => 'gone',
       };
     });
   try {
@@ -119,8 +116,6 @@ export async function removeStaleEntry(
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
-  /** How long the next write may go without a response. */
-  timeoutMs = HEDGE_AFTER_MS;
   readonly #target: LockTarget;
   #reporter: RetryPolicy | undefined;
   readonly #backoff: ExponentialBackoff;
@@ -136,12 +131,14 @@ class ReleaseBackoff implements Backoff {
     // own entry.
     const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
     if (isGuard || !isTemporary(failure)) this.onConflict();
-    else {
-      const { context, name } = this.#target;
-      this.#reporter ??= new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
-      this.#reporter.report(failure, 'release');
-    }
+    else this.report(failure);
     return Math.max(this.#backoff.next(), failure.retryAfter ?? 0);
+  }
+
+  report(failure: Failure): void {
+    const { context, name } = this.#target;
+    this.#reporter ??= new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
+    this.#reporter.report(failure, 'release');
   }
 
   /** @throws LeaseholdError after too many rejections */
@@ -176,46 +173,15 @@ async function writeRelease(
     hasRejoinFailed: rejoin?.hasFailed ?? false,
     rejections: backoff.rejections,
   });
-  const outcome = await untilReleased(
-    target,
-    attempt,
-    record,
-    backoff,
-    send(target, attempt, record, plan, rejoin),
-  );
+  const hedging = { onOutage: (cause: Failure) => backoff.report(cause) };
+  const outcome = await send(target, attempt, record, plan, rejoin, { hedging });
   if (plan.labels) labelPolicy.record(outcome);
-  if (outcome.kind === 'done' && outcome.body !== 'absent' && plan.settlement?.action === 'write') {
+  if (outcome.kind === 'done' && plan.settlement?.action === 'write') {
     for (const { id } of plan.settlement.granted) {
       deps.observe({ type: 'granted', lock: target.name.original, to: id });
     }
   }
   return outcome;
-}
-
-/**
- * Waits for the response to a release, or until the record shows the entry as `absent`. The wait does not grow
- * with the TTL. The first write stays open, because it may only be slow.
- */
-async function untilReleased(
-  { context, view }: LockTarget,
-  { id, session }: Attempt,
-  { version }: LockRecord,
-  backoff: ReleaseBackoff,
-  response: Promise<Outcome<unknown>>,
-): Promise<Outcome<unknown>> {
-  const { clock } = context.deps;
-  const { promise, resolve, reject } = Promise.withResolvers<Outcome<unknown>>();
-  const cancel = clock.schedule(Math.max(backoff.timeoutMs, 2 * session.latencyMs), () => {
-    backoff.timeoutMs = WRITE_TIMEOUT_MS;
-    resolve(noResponse(new Error('the release is overdue')));
-  });
-  response.then(resolve, reject);
-  return unlessObserved(view, clock, promise, () => {
-    const state = view.state();
-    return state && view.version >= version && !hasEntry(state.lease, id)
-      ? observedAs('absent')
-      : undefined;
-  }).finally(cancel);
 }
 
 async function send(
@@ -224,12 +190,13 @@ async function send(
   record: LockRecord,
   { write, settlement, labels }: ReleasePlan,
   rejoin: Rejoin | undefined,
+  limits: RequestLimits,
 ): Promise<Outcome<unknown>> {
-  if (write === 'rejoin' && rejoin) return rejoin.write(record, settlement);
-  if (write === 'handover') return handOver(target, record, settlement);
-  if (settlement) return writeSettlement(target, record, settlement);
+  if (write === 'rejoin' && rejoin) return rejoin.write(record, settlement, limits);
+  if (write === 'handover') return handOver(target, record, settlement, limits);
+  if (settlement) return writeSettlement(target, record, settlement, limits);
   // The labels notify the waiters that must now settle.
-  const outcome = await removeEntries(target, attempt, record.uid, labels);
+  const outcome = await removeEntries(target, attempt, record.uid, labels, limits);
   if (outcome.kind !== 'done') return outcome;
   target.view.wrote(outcome.body);
   await settleEmpty(target);

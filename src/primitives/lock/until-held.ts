@@ -43,6 +43,8 @@ export interface Caller {
   readonly data: string | undefined;
   /** The number of semaphore permits that the caller wants. */
   readonly weight?: number | undefined;
+  /** Whether the same `lockAll()` call already holds a lock. Under overload, it then goes before new calls. */
+  readonly isFollowUp: boolean;
   readonly since: number;
   readonly context: CallContext;
   /**
@@ -56,10 +58,18 @@ export function currentCaller(
   { clock, observe }: Deps,
   data: string | undefined,
   weight?: number,
+  isFollowUp = false,
 ): Caller {
   const context = new CallContext();
   const since = clock.now();
-  return { data, weight, since, context, observe: (event) => context.run(() => observe(event)) };
+  return {
+    data,
+    weight,
+    isFollowUp,
+    since,
+    context,
+    observe: (event) => context.run(() => observe(event)),
+  };
 }
 
 /**
@@ -242,11 +252,15 @@ export async function tryHold(
 function prepareCall(
   { deps }: LockBackend,
   options: WaitOptions,
-  { weight, outer }: AcquireRequest,
+  { weight, outer, acquired = [] }: AcquireRequest,
 ) {
   const atMost = atMostOf(options.atMost);
   const data = formatMetadata(options.metadata);
-  return { atMost, outer: outer?.(), caller: currentCaller(deps, data, weight) };
+  return {
+    atMost,
+    outer: outer?.(),
+    caller: currentCaller(deps, data, weight, acquired.length > 0),
+  };
 }
 
 /** Waits until `cleanup` has released a lock or removed a queue entry, but for at most `LEAVE_MS`. */

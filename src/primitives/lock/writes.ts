@@ -11,14 +11,12 @@ import {
   type LockRecord,
 } from '../../protocol/record.ts';
 import { lockSpec, settle, type RecordChange, type RecordUpdate } from '../../protocol/settle.ts';
-import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
+import { noResponse, type Failure, type LeaseOutcome, type Outcome } from '../../kube/outcome.ts';
 import type { RequestLimits } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
-import { observedAs, unlessObserved } from '../../kube/lease/unless-observed.ts';
-import { grantedVersion } from './attempt-position.ts';
+import { HEDGED, type HedgeOptions } from '../../kube/transport/hedging.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import { unlessLost } from './unless-lost.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface CreateFailure {
@@ -30,11 +28,10 @@ export interface CreateFailure {
   readonly changes: number;
 }
 
-/** @param queueSignal - cancels the request while it is unsent */
-export function create(
+export async function create(
   target: LockTarget,
   attempt: Attempt,
-  queueSignal?: AbortSignal,
+  limits: Pick<RequestLimits, 'queueSignal' | 'waitsForCaller'>,
 ): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
   const { api, deps } = context;
@@ -45,47 +42,19 @@ export function create(
     metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
     spec: lockSpec(attempt.session.name, now),
   };
-  return addEntry<Grant | CreateFailure>(target, attempt, queueSignal, {
-    request: 'create',
-    send: (limits) => api.create(lease, limits),
-    onResponse: (outcome) => {
-      if (outcome.kind !== 'done') return { failure: outcome, changes };
-      view.wrote(outcome.body, changes);
-      return { attempt, version: versionOf(outcome.body), how: 'created' };
-    },
-    observed: () => {
-      const version = grantedVersion(view, attempt);
-      return version === undefined ? undefined : { attempt, version, how: 'created' };
-    },
-  });
+  const priority = target.isFollowUp ? 'finish' : 'start';
+  const hedging = hedgingOf(target, attempt, 'create');
+  const outcome = await api.create(lease, { ...limits, priority, hedging });
+  if (outcome.kind !== 'done') return { failure: outcome, changes };
+  view.wrote(outcome.body, changes);
+  return { attempt, version: versionOf(outcome.body), how: 'created' };
 }
 
-interface EntryWrite<T> {
-  readonly request: 'create' | 'join';
-  readonly send: (limits: RequestLimits) => Promise<LeaseOutcome>;
-  readonly onResponse: (outcome: LeaseOutcome) => T;
-  /** Returns the result, if the cached Lease shows it. */
-  readonly observed: () => T | undefined;
-}
-
-/** Sends a write that adds the attempt's entry. A lost one is repeated only once, because it may have been slow. */
-function addEntry<T>(
-  target: LockTarget,
-  attempt: Attempt,
-  queueSignal: AbortSignal | undefined,
-  { request, send, onResponse, observed }: EntryWrite<T>,
-): Promise<T> {
-  const { clock } = target.context.deps;
-  let isAwaited = true;
-  const first = unlessLost(attempt.session, clock, (limits) => send({ ...limits, queueSignal }));
-  const response = first.then(({ outcome, isLost }) => {
-    if (!isLost || outcome.kind !== 'unknown' || !isAwaited || queueSignal?.aborted) return outcome;
-    markIfInDoubt(target, attempt, request, { ...outcome, error: 'the request seems lost' });
-    return send({ queueSignal });
-  });
-  return unlessObserved(target.view, clock, response.then(onResponse), observed).finally(() => {
-    isAwaited = false;
-  });
+/** Of two requests that add an entry, the slower one may still take effect after the release. */
+function hedgingOf(target: LockTarget, attempt: Attempt, request: 'create' | 'join'): HedgeOptions {
+  return {
+    onHedge: () => markIfInDoubt(target, attempt, request, noResponse('the request seems lost')),
+  };
 }
 
 /** The fields of an attempt's entry that are the same for a holder and a waiter. */
@@ -126,19 +95,12 @@ export function join(
   seen: bigint,
   queueSignal?: AbortSignal,
 ): Promise<LeaseOutcome> {
-  const { context, name, view } = target;
+  const { context, name } = target;
   const patch = {
     metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
   };
-  return addEntry(target, attempt, queueSignal, {
-    request: 'join',
-    send: (limits) => context.api.patch(name.lease, patch, limits),
-    onResponse: (outcome) => outcome,
-    observed: () => {
-      const lease = view.state()?.lease;
-      return lease && hasEntry(lease, attempt.id) ? observedAs(lease) : undefined;
-    },
-  });
+  const hedging = hedgingOf(target, attempt, 'join');
+  return context.api.patch(name.lease, patch, { queueSignal, hedging });
 }
 
 /**
@@ -202,18 +164,23 @@ export function removeEntries(
   attempt: Attempt,
   uid: string,
   labels?: RecordUpdate['labels'],
+  limits: RequestLimits = HEDGED,
 ): Promise<LeaseOutcome> {
-  return target.context.api.patch(target.name.lease, {
-    metadata: {
-      uid,
-      ...(labels ? { labels } : {}),
-      annotations: {
-        [QUEUE_PREFIX + attempt.id]: null,
-        [HOLDER_PREFIX + attempt.id]: null,
-        [RELEASE_PREFIX + attempt.id]: null,
+  return target.context.api.patch(
+    target.name.lease,
+    {
+      metadata: {
+        uid,
+        ...(labels ? { labels } : {}),
+        annotations: {
+          [QUEUE_PREFIX + attempt.id]: null,
+          [HOLDER_PREFIX + attempt.id]: null,
+          [RELEASE_PREFIX + attempt.id]: null,
+        },
       },
     },
-  });
+    limits,
+  );
 }
 
 /** Like {@link writeSettlement}, and also emits a `settled` event with the dropped and granted entries. */
@@ -240,10 +207,15 @@ export async function writeSettlement(
   target: LockTarget,
   record: LockRecord,
   settlement: RecordChange,
+  limits: RequestLimits = HEDGED,
 ): Promise<Outcome<unknown>> {
   const { view, context } = target;
   const { api, deps } = context;
-  const { outcome, lease } = await writeRecord({ api, clock: deps.clock }, record, settlement);
+  const { outcome, lease } = await writeRecord(
+    { api, clock: deps.clock, limits },
+    record,
+    settlement,
+  );
   if (lease) view.wrote(lease);
   if (outcome.kind === 'done' && settlement.action === 'delete') {
     view.removed(lease ? versionOf(lease) : record.version);
@@ -256,11 +228,12 @@ export async function handOver(
   target: LockTarget,
   record: LockRecord,
   settlement: RecordChange,
+  limits: RequestLimits,
 ): Promise<Outcome<unknown>> {
   const { context, name, view } = target;
   const patch = handoverPatch(record, settlement, microTime(context.deps.clock.wall()));
-  if (!patch) return writeSettlement(target, record, settlement);
-  const outcome = await context.api.jsonPatch(name.lease, patch);
+  if (!patch) return writeSettlement(target, record, settlement, limits);
+  const outcome = await context.api.jsonPatch(name.lease, patch, limits);
   if (outcome.kind === 'done') view.wrote(outcome.body);
   if (outcome.kind !== 'refused') return outcome;
   // A failed test or a denial by the guard means that the record has changed, so retry at once, as after a conflict.

@@ -5,7 +5,7 @@ import type { Deps } from '../../util/deps.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { WorkScope } from '../../util/work-scope.ts';
-import type { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
+import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
 import { Hold, type Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
@@ -36,12 +36,12 @@ export interface ShardWorkerContext {
   readonly api: LeaseApi;
   readonly deps: Deps;
   /** Limits how fast shards start, to spread the load on the API server. */
-  readonly starts: RequestSemaphore;
+  readonly starts: AsyncSemaphore;
   /**
    * Limits how many shard locks are watched at a time during handovers. The current owner watches a shard's lock to see
    * when the next owner joins the lock's queue.
    */
-  readonly handovers: RequestSemaphore;
+  readonly handovers: AsyncSemaphore;
   /** Whether the work delays a handover on purpose, as a lock server does until its clients have reported. */
   readonly delaysHandover: boolean;
   readonly work: ShardWork;

@@ -8,7 +8,7 @@ import type { Ended } from '../../util/work-result.ts';
 import { type Group, Groups } from '../group/group.ts';
 import type { Member } from '../group/member.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
+import { AsyncSemaphore } from '../../util/async-semaphore.ts';
 import type { Lock } from '../lock/lock.ts';
 import type { OwnedShard, ShardWork } from './shard-worker.ts';
 import { ShardsRun } from './shards-run.ts';
@@ -138,8 +138,8 @@ export class Shards {
       deps,
       work,
       delaysHandover: hasClients,
-      starts: new RequestSemaphore(hasClients ? Infinity : 1, deps.clock),
-      handovers: new RequestSemaphore(MAX_HANDOVERS, deps.clock),
+      starts: new AsyncSemaphore(hasClients ? Infinity : 1, deps.clock),
+      handovers: new AsyncSemaphore(MAX_HANDOVERS, deps.clock),
       lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),
     };
     const members = group(`${this.name}.members`);

@@ -191,7 +191,8 @@ describe('with a TTL of 5 minutes', () => {
 
   it('a lost response to a CREATE or a release costs a second', async () => {
     const { world, a } = await start();
-    world.injectEach(({ verb, name }) => name === 'x' && !READS.has(verb), LOST);
+    world.injectOnce(on('a', 'create', 'x'), LOST);
+    world.injectOnce(on('a', 'remove', 'x'), LOST);
     const acquired = await world.timed(a.acquire('x'));
     expect(acquired.took).toBeLessThan(1_100);
     expect((await world.timed(acquired.value.release())).took).toBeLessThan(1_100);
@@ -201,7 +202,7 @@ describe('with a TTL of 5 minutes', () => {
     'a lost response to a %s does not hide a grant',
     async (verb) => {
       const { world, time, b, held } = await start();
-      world.injectEach(on('b', verb, 'long'), LOST);
+      world.injectEach((request) => on('b', verb, 'long')(request) && !request.lane, LOST);
       const next = b.acquire('long');
       await time.advance(14_000);
       void held.release();
@@ -212,29 +213,29 @@ describe('with a TTL of 5 minutes', () => {
   it('a lost response does not hide that a reader has joined the holders', async () => {
     const { world, time, a, b } = await start();
     await time.settled(a.acquire('x', {}, { mode: 'shared' }));
-    world.injectEach(on('b', 'replace', 'x'), LOST);
+    world.injectOnce(on('b', 'replace', 'x'), LOST);
     expect((await world.timed(b.acquire('x', {}, { mode: 'shared' }))).took).toBeLessThan(1_100);
   });
 
   it('a lost response does not hide the win of an election', async () => {
     const { world, a } = await start();
-    world.injectEach(on('a', 'create', 'leader'), LOST);
+    world.injectOnce(on('a', 'create', 'leader'), LOST);
     expect((await world.timed(a.lead(a.election('leader', { ttl: '5m' })))).took).toBeLessThan(
       1_200,
     );
   });
 
-  it('a lost release is repeated after 2 s', async () => {
+  it('a lost release is repeated after 1 s', async () => {
     const { world, time, held } = await start();
     const heal = world.injectEach(on('a', 'remove'), { kind: 'lose-request' });
     const released = held.release();
     await time.advance(100);
     heal();
-    expect((await world.timed(released)).took).toBeLessThan(2_100);
+    expect((await world.timed(released)).took).toBeLessThan(1_100);
   });
 
   it.each(['acquire', 'tryAcquire'] as const)(
-    'a lost CREATE of %s is repeated after 2 s',
+    'a lost CREATE of %s is repeated after 1 s',
     async (call) => {
       const { world, time, a } = await start();
       const heal = world.injectEach(on('a', 'create'), { kind: 'lose-request' });
@@ -243,18 +244,18 @@ describe('with a TTL of 5 minutes', () => {
       heal();
       const { value, took } = await world.timed<{ valid: boolean } | undefined>(acquired);
       expect(value?.valid).toBe(true);
-      expect(took).toBeLessThan(2_500);
+      expect(took).toBeLessThan(1_100);
     },
   );
 
-  it('a lost join is repeated after 2 s', async () => {
+  it('a lost join is repeated after 1 s', async () => {
     const { world, time, b } = await start();
     const heal = world.injectEach(on('b', 'patch'), { kind: 'lose-request' });
     void b.acquire('long');
     await time.advance(500);
     heal();
     expect(b.eventsOf('waiting')).toHaveLength(0);
-    await time.advance(2_000);
+    await time.advance(600);
     expect(b.eventsOf('waiting')).toHaveLength(1);
   });
 
@@ -267,23 +268,56 @@ describe('with a TTL of 5 minutes', () => {
     expect((await world.timed(b.acquire('x'))).took).toBeLessThan(3_000);
   });
 
-  it('a CREATE whose effect was observed is not repeated after the release', async () => {
-    const { world, time, a } = await start();
+  it('a CREATE whose response was lost is not repeated after the release', async () => {
+    const { world, a } = await start();
     world.injectOnce(on('a', 'create', 'x'), LOST);
     await world.acquireAndRelease(a.acquire('x'));
-    await time.advance(10_000);
-    expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(1);
+    expect((await world.sentWithin(10_000)).filter(on('a', 'create', 'x'))).toEqual([]);
   });
 
   it.each([3_000, 20_000])(
-    'a CREATE is sent once if all writes suddenly take %i ms',
+    'only the first CREATE is hedged if all writes suddenly take %i ms, and neither is delayed',
     async (there) => {
       const { world, time, a } = await start();
       world.injectEach(({ verb }) => !READS.has(verb), { kind: 'slow', there, back: 1 });
-      await time.settled(a.acquire('x'), MINUTE);
-      expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(1);
+      await time.settled(a.acquire('x'), there + 100);
+      await time.settled(a.acquire('y'), there + 100);
+      expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(2);
+      expect(world.requests.filter(on('a', 'create', 'y'))).toHaveLength(1);
     },
   );
+
+  it('a CREATE is sent once if all requests suddenly take 3 s', async () => {
+    const { world, time, a } = await start();
+    world.injectEach(on('a'), { kind: 'slow', there: 3_000, back: 1 });
+    await time.settled(a.acquire('x'));
+    expect(world.requests.filter(on('a', 'create', 'x'))).toHaveLength(1);
+  });
+
+  it('the budget limits the hedges of slow requests', async () => {
+    const { world, time, a } = await start();
+    world.injectEach(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
+    const before = world.requests.length;
+    await time.settled(
+      Promise.all(Array.from({ length: 100 }, (_, index) => a.acquire(`x-${String(index)}`))),
+    );
+    expect(world.requests.slice(before).filter(on('a', 'create'))).toHaveLength(100 + 16);
+  });
+
+  it('hedges that replace lost requests do not use up the budget', async () => {
+    const { world, time, a } = await start();
+    const heal = world.injectEach(on('a', 'create'), { kind: 'lose-request' });
+    const calls = Array.from({ length: 100 }, (_, index) => a.acquire(`x-${String(index)}`));
+    await time.advance(100);
+    heal();
+    expect((await world.timed(Promise.all(calls))).took).toBeLessThan(1_100);
+  });
+
+  it('a try whose hedge finds its own Lease holds the lock', async () => {
+    const { world, time, a } = await start();
+    world.injectOnce(on('a', 'create', 'x'), LOST);
+    expect((await time.settled(a.lock('x').tryAcquire()))?.valid).toBe(true);
+  });
 
   it('a try succeeds if only CREATEs take 20 s', async () => {
     const { world, time, a } = await start();
@@ -407,4 +441,25 @@ it('a standby that never writes stops reopening its watches during an outage', a
   heal();
   await time.settled(Promise.all(terms.map((term) => term.resign())));
   expect((await world.timed(next)).took).toBeLessThan(3_000);
+});
+
+describe('one 429 with a Retry-After of 32 s costs less than a crash', () => {
+  const THROTTLED: Fault = { kind: 'refuse', status: 429, retryAfter: 32_000 };
+  const DEFAULTS = { ttl: 15, requestTimeout: requestTimeout(15_000) };
+
+  it('for a release', async () => {
+    const world = new World();
+    const held = await world.time.settled(world.process('a', DEFAULTS).acquire('x'));
+    world.injectOnce(on('a', 'remove', 'x'), THROTTLED);
+    const { took } = await world.timed(held.release());
+    expect(took).toBeGreaterThan(7_000);
+    expect(took).toBeLessThan(8_000);
+  });
+
+  it('for a campaign', async () => {
+    const world = new World();
+    const a = world.process('a', DEFAULTS);
+    world.injectOnce(on('a', 'create', 'leader'), THROTTLED);
+    expect((await world.timed(a.lead(a.election('leader')))).took).toBeLessThan(6_000);
+  });
 });

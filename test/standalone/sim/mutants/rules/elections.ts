@@ -24,13 +24,13 @@ export const elections: Rules = {
     without:
       'Two candidates both take over, or one takes over from a leader that has just renewed.',
     file: 'src/primitives/election/campaign.ts',
-    find: 'const response = lease ? api.replace(next, limits) : api.create(next, limits);',
+    find: 'const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));',
     replace: `
       const latest = lease && (await api.get(lease.metadata.name));
       if (latest && latest.kind !== 'done') return latest;
       const { uid, resourceVersion } = latest?.body.metadata ?? {};
       const forced = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
-      const response = lease ? api.replace(forced, limits) : api.create(next, limits);
+      const outcome = await (lease ? api.replace(forced, limits) : api.create(next, limits));
     `,
     shownBy: { scenario: 'elections', seeds: [1, 40] },
   },

@@ -154,7 +154,7 @@ export const locks: Rules = {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
     without: 'A release deletes a record that others have joined, or hold.',
     file: 'src/kube/lease/write-record.ts',
-    find: 'const outcome = await api.remove(record.lease);',
+    find: 'const outcome = await api.remove(record.lease, limits);',
     replace: `
       const read = await api.get(record.lease.metadata.name);
       if (read.kind !== 'done') return { outcome: read, lease: undefined };
@@ -166,7 +166,7 @@ export const locks: Rules = {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
     without: 'A settlement that was computed from an old record undoes later grants and joins.',
     file: 'src/kube/lease/write-record.ts',
-    find: 'const outcome = await api.replace(next,',
+    find: 'const outcome = await api.replace( next,',
     replace: `
       const read = await api.get(next.metadata.name);
       if (read.kind !== 'done') return { outcome: read, lease: undefined };

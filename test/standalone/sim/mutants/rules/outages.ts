@@ -3,8 +3,11 @@ import type { Rules } from '../mutant.ts';
 const shownBy = { test: 'test/standalone/virtual/busy-outage.test.ts' };
 const BREAKER = 'src/kube/transport/circuit-breaker.ts';
 const MONITOR = 'src/kube/transport/connection-monitor.ts';
-const LOST = 'src/primitives/lock/unless-lost.ts';
-const WRITES = 'src/primitives/lock/writes.ts';
+const HEDGING = 'src/kube/transport/hedging.ts';
+const OVERDUE = 'src/kube/transport/overdue.ts';
+const QUEUE = 'src/kube/transport/request-queue.ts';
+const HEDGING_TEST = { test: 'test/standalone/unit/hedging.test.ts' };
+const QUEUE_TEST = { test: 'test/standalone/unit/request-queue.test.ts' };
 
 export const outages: Rules = {
   'open-circuit-sends': {
@@ -49,44 +52,83 @@ export const outages: Rules = {
     shownBy,
   },
   'release-is-not-hedged': {
-    rule: 'A release without an outcome is repeated after 2 s',
-    without: 'A release that is lost as an outage ends leaves the lock idle for 7.5 s.',
+    rule: 'The client hedges the writes that take, queue for or release a lock',
+    without: 'A lost release leaves the lock idle for half of the TTL.',
     file: 'src/primitives/lock/release.ts',
-    find: 'timeoutMs = HEDGE_AFTER_MS',
-    replace: 'timeoutMs = WRITE_TIMEOUT_MS',
+    find: 'rejoin, { hedging })',
+    replace: 'rejoin, {})',
     shownBy,
   },
   'lost-write-stays': {
-    rule: 'The client cancels a lost write',
-    without:
-      'A lost CREATE or join delays its caller, and keeps its connection, for half of the TTL.',
-    file: LOST,
-    find: 'lost.abort();',
-    replace: 'return;',
+    rule: 'the client cancels it instead',
+    without: 'A lost CREATE or join keeps its connection for half of the TTL.',
+    file: HEDGING,
+    find: 'if (request.lane === undefined) cancel();',
+    replace: '',
     shownBy,
   },
   'slow-write-is-lost': {
-    rule: 'if a later renewal has succeeded',
+    rule: 'a later request has got a response',
     without: 'A slow API server gets each CREATE twice.',
-    file: LOST,
-    find: ' && session.pollRenewalSince(sentAt + HEAD_START_MS)',
-    replace: '',
+    file: MONITOR,
+    find: 'else this.#onOverdue(request);',
+    replace: 'else { onOvertaken?.(); this.#onOverdue(request); }',
     shownBy,
   },
   'lost-write-leaves-no-doubt': {
-    rule: 'The cancelled write may still take effect',
+    rule: 'The slower of two CREATEs or joins may still take effect',
     without: 'The first CREATE arrives after the release, and blocks the lock.',
-    file: WRITES,
-    find: "markIfInDoubt(target, attempt, request, { ...outcome, error: 'the request seems lost' });",
+    file: HEDGING,
+    find: 'onHedge?.();',
     replace: '',
     shownBy,
   },
-  'observed-write-is-repeated': {
-    rule: 'if a caller still waits for its outcome',
-    without: 'A CREATE whose response was lost takes the lock again after the release.',
-    file: WRITES,
-    find: ' || !isAwaited',
+  'hedge-hides-doubt': {
+    rule: 'the outcome is unknown, because the other one may have caused that',
+    without: 'A write that has taken effect counts as failed.',
+    file: HEDGING,
+    find: "method === 'GET' ?",
+    replace: 'true ?',
+    shownBy: HEDGING_TEST,
+  },
+  'hedges-are-free': {
+    rule: 'Each hedge takes one of 16 tokens',
+    without: 'Slow writes double the load on the API server.',
+    file: HEDGING,
+    find: 'this.#tokens -= 1;',
     replace: '',
+    shownBy,
+  },
+  'blocked-loop-is-overdue': {
+    rule: 'or in a blocked event loop does not count',
+    without: 'Each pause of the process causes probes and hedges.',
+    file: OVERDUE,
+    find: 'isLate ? waitedMs : waitedMs + stepMs',
+    replace: 'waitedMs + now - since',
+    shownBy: HEDGING_TEST,
+  },
+  'queue-is-fifo': {
+    rule: 'halves whenever a caller gives up during its request',
+    without: 'Under overload, the connections serve only callers that are giving up.',
+    file: QUEUE,
+    find: 'this.#fifoShare / 2',
+    replace: 'this.#fifoShare',
+    shownBy: QUEUE_TEST,
+  },
+  'old-calls-starve': {
+    rule: 'The oldest call gets at least one turn in 32',
+    without: 'A call without a timeout waits for as long as the overload lasts.',
+    file: QUEUE,
+    find: 'MIN_FIFO_SHARE = 1 / 32',
+    replace: 'MIN_FIFO_SHARE = 0',
+    shownBy: QUEUE_TEST,
+  },
+  'retry-after-is-unlimited': {
+    rule: 'waits at most for the timeout of the request',
+    without: 'One 429 blocks a lock for longer than a crash.',
+    file: 'src/kube/lease/lease-api.ts',
+    find: 'limits.deadline ?? deadline',
+    replace: 'Infinity',
     shownBy,
   },
   'waiter-does-not-probe': {
@@ -100,17 +142,9 @@ export const outages: Rules = {
   'slow-is-dead': {
     rule: 'three times the latency of the slowest renewal',
     without: 'All clients of an overloaded API server reopen their watches again and again.',
-    file: MONITOR,
+    file: OVERDUE,
     find: 'const LATENCY_FACTOR = 3;',
     replace: 'const LATENCY_FACTOR = 0;',
-    shownBy,
-  },
-  'observed-outcome-ignored': {
-    rule: 'the client continues as soon as its watch shows',
-    without: 'A lost response idles the lock for up to 35 s.',
-    file: 'src/kube/lease/unless-observed.ts',
-    find: 'if (outcome !== undefined) resolve(outcome);',
-    replace: '',
     shownBy,
   },
   'taken-without-evidence': {

@@ -1,10 +1,7 @@
-import type { Clock } from '../../util/clock.ts';
+import type { Clock } from './clock.ts';
 
-/**
- * A FIFO semaphore that limits concurrent requests. Node's HTTP agent could also queue requests, but needs more memory
- * for each queued request.
- */
-export class RequestSemaphore {
+/** A FIFO semaphore within this process. */
+export class AsyncSemaphore {
   #free: number;
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();

@@ -1,0 +1,121 @@
+import type { Clock } from '../../util/clock.ts';
+import { Deque } from '../../util/deque.ts';
+
+/**
+ * - `finish` ends work that holds a lock. Each one follows a `start`, so they cannot starve other requests.
+ * - `start` begins a call. These wait if the process has more calls than its connections can carry.
+ * - `normal` is everything else.
+ */
+export type Priority = 'finish' | 'normal' | 'start';
+
+/** Returns the connection to the queue. */
+export type Permit = () => void;
+
+/** Sends a queued request. */
+type Admit = (isOldestStart: boolean) => void;
+
+/** So many starts have a place among the normal requests. A backlog of their follow-ups then slows further starts. */
+const MAX_START_SLOTS = 4;
+/** The oldest start always gets this share of the turns, so that a call without a timeout cannot starve. */
+const MIN_FIFO_SHARE = 1 / 32;
+const FIFO_SHARE_STEP = 1 / 64;
+
+/**
+ * Decides which request gets the next free connection of a pool.
+ *
+ * Starts use adaptive LIFO, because a long FIFO queue serves only callers that are about to give up. A caller's signal
+ * does not reveal its deadline, so the share of FIFO turns follows the results, like TCP's congestion window: it grows
+ * with each old call that was still wanted, and halves with each request that was sent in vain.
+ */
+export class RequestQueue {
+  readonly #clock: Clock;
+  #free: number;
+  readonly #finishes = new Deque<Admit>();
+  /** A slot is filled when it reaches the front. */
+  readonly #normal = new Deque<Admit | 'start slot'>();
+  readonly #starts = new Deque<Admit>();
+  #startSlots = 0;
+  #fifoShare = 1;
+  #fifoCredit = 0;
+
+  constructor(connections: number, clock: Clock) {
+    this.#free = connections;
+    this.#clock = clock;
+  }
+
+  get isBacklogged(): boolean {
+    return this.#starts.size > 0;
+  }
+
+  /**
+   * @param signal - aborts when the caller gives up
+   * @returns undefined if the timeout passed or `signal` aborted first
+   */
+  acquire(
+    priority: Priority,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Permit | Promise<Permit | undefined> {
+    if (this.#free > 0) {
+      this.#free -= 1;
+      this.#fifoShare = 1;
+      return this.#release;
+    }
+    if (signal?.aborted) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const settle = (permit: Permit | undefined): void => {
+        cancelTimer?.();
+        signal?.removeEventListener('abort', giveUp);
+        resolve(permit);
+      };
+      const giveUp = (): void => {
+        remove();
+        // Calls with a timeout must not wait behind a whole batch of calls without one.
+        if (priority === 'start') this.#fifoShare = Math.min(this.#fifoShare, 1 / 2);
+        settle(undefined);
+      };
+      const remove = this.#enqueue(priority, (isOldestStart) =>
+        settle(() => {
+          if (signal?.aborted) this.#fifoShare = Math.max(MIN_FIFO_SHARE, this.#fifoShare / 2);
+          else if (isOldestStart) this.#fifoShare = Math.min(1, this.#fifoShare + FIFO_SHARE_STEP);
+          this.#release();
+        }),
+      );
+      const cancelTimer =
+        timeoutMs < Infinity ? this.#clock.schedule(timeoutMs, giveUp) : undefined;
+      signal?.addEventListener('abort', giveUp);
+    });
+  }
+
+  #enqueue(priority: Priority, admit: Admit): () => void {
+    if (priority === 'finish') return this.#finishes.push(admit);
+    if (priority === 'normal') return this.#normal.push(admit);
+    const remove = this.#starts.push(admit);
+    this.#addStartSlot();
+    return remove;
+  }
+
+  #addStartSlot(): void {
+    if (this.#startSlots >= Math.min(MAX_START_SLOTS, this.#starts.size)) return;
+    this.#startSlots += 1;
+    this.#normal.push('start slot');
+  }
+
+  readonly #release = (): void => {
+    const next = this.#finishes.shift() ?? this.#normal.shift();
+    if (next === undefined) this.#free += 1;
+    else if (next === 'start slot') this.#fillStartSlot();
+    else next(false);
+  };
+
+  #fillStartSlot(): void {
+    this.#startSlots -= 1;
+    this.#fifoCredit += this.#fifoShare;
+    const isOldest = this.#fifoCredit >= 1;
+    if (isOldest) this.#fifoCredit -= 1;
+    const admit = isOldest ? this.#starts.shift() : this.#starts.pop();
+    this.#addStartSlot();
+    if (admit) admit(isOldest);
+    else this.#release();
+  }
+}

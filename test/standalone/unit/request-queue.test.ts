@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest';
+import { RequestQueue, type Priority } from '../../../src/kube/transport/request-queue.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+import { pause } from '../../../src/util/clock.ts';
+
+const LATENCY_MS = 100;
+
+function pool(connections: number) {
+  const time = new VirtualTime();
+  const clock = new VirtualHost(time);
+  const queue = new RequestQueue(connections, clock);
+  /** Resolves with whether the response arrived before the caller gave up. */
+  const send = async (priority: Priority, timeoutMs?: number) => {
+    const caller = new AbortController();
+    if (timeoutMs) clock.schedule(timeoutMs, () => caller.abort());
+    const release = await queue.acquire(priority, Infinity, caller.signal);
+    if (!release) return false;
+    await pause(clock, LATENCY_MS);
+    release();
+    return !caller.signal.aborted;
+  };
+  /** Starts calls with a timeout of 2 s at a multiple of the capacity, and returns the successes as a share of it. */
+  const offer = async (load: number, forMs: number) => {
+    let successes = 0;
+    for (const end = time.now + forMs; time.now < end;) {
+      void send('start', 2_000).then((isDone) => (successes += Number(isDone)));
+      await time.advance(LATENCY_MS / connections / load);
+    }
+    return successes / ((connections * forMs) / LATENCY_MS);
+  };
+  return { time, queue, send, offer };
+}
+
+async function orderOf(priorities: readonly Priority[]) {
+  const { time, send } = pool(1);
+  const order: number[] = [];
+  void send('normal');
+  await time.settled(
+    Promise.all(priorities.map((one, index) => send(one).then(() => order.push(index)))),
+  );
+  return order;
+}
+
+it('sends finishing requests first, and lets other requests pass a backlog of new calls', async () => {
+  const starts = Array<Priority>(6).fill('start');
+  expect(await orderOf([...starts, 'normal', 'finish'])).toEqual([7, 0, 1, 2, 3, 6, 4, 5]);
+});
+
+it('keeps the order of a long batch in which nobody gives up', async () => {
+  const starts = Array<Priority>(100).fill('start');
+  expect(await orderOf(starts)).toEqual([...starts.keys()]);
+});
+
+it.each([1.2, 3, 10])('keeps 90 percent of the capacity at %d times the load', async (load) => {
+  const { offer } = pool(4);
+  await offer(load, 15_000);
+  expect(await offer(load, 15_000)).toBeGreaterThan(0.9);
+});
+
+it('serves calls without a timeout while the overload lasts', async () => {
+  const { offer, send } = pool(16);
+  await offer(3, 5_000);
+  let served = 0;
+  for (let count = 0; count < 20; count += 1) void send('start').then(() => (served += 1));
+  await offer(3, 5_000);
+  expect(served).toBe(20);
+});
+
+it('serves calls with a timeout behind a long batch', async () => {
+  const { offer, send, queue } = pool(4);
+  for (let count = 0; count < 2_000; count += 1) void send('start');
+  await offer(0.2, 5_000);
+  expect(await offer(0.2, 20_000)).toBeGreaterThan(0.15);
+  expect(queue.isBacklogged).toBe(true);
+});
+
+it('frees the connection if all queued callers have given up', async () => {
+  const { time, send } = pool(1);
+  const calls = [send('start'), send('start', 10), send('normal', 10), send('finish', 10)];
+  expect(await time.settled(Promise.all(calls))).toEqual([true, false, false, false]);
+  expect(await time.settled(send('start', LATENCY_MS + 1))).toBe(true);
+});
