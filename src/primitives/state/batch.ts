@@ -1,6 +1,7 @@
 import type { AsyncResource } from 'node:async_hooks';
 import { versionOf } from '../../protocol/lease.ts';
 import type { StateRecord } from '../../protocol/state.ts';
+import type { Deque } from '../../util/deque.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { StateKind } from './state-lease.ts';
 
@@ -63,12 +64,16 @@ export class Batch<State, Operation, Result> {
    *
    * @returns whether any operation was added
    */
-  take(waiting: PendingOperation<Operation, Result>[]): boolean {
+  take(waiting: Deque<PendingOperation<Operation, Result>>): boolean {
     this.#members = this.#members.filter(({ isOver }) => !isOver);
     const limit = this.#kind.needsOwnWrite ? 1 : Number.POSITIVE_INFINITY;
-    const added = waiting.splice(0, limit - this.#members.length).filter(({ isOver }) => !isOver);
-    this.#members.push(...added);
-    return added.length > 0;
+    const before = this.#members.length;
+    while (this.#members.length < limit) {
+      const next = waiting.shift();
+      if (!next) break;
+      this.#members.push(next);
+    }
+    return this.#members.length > before;
   }
 
   get wanted(): readonly PendingOperation<Operation, Result>[] {
@@ -153,8 +158,9 @@ export class Batch<State, Operation, Result> {
 
   /** Rejects each canceled call as soon as its operation can no longer be stored. */
   #rejectCanceled(): void {
+    const sent = new Set(this.#unconfirmed.flatMap(({ members }) => members));
     for (const member of this.#members) {
-      member.isSent = this.#unconfirmed.some(({ members }) => members.includes(member));
+      member.isSent = sent.has(member);
       if (member.cancelReason && !member.isSent) member.reject(member.cancelReason);
     }
   }

@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
 import { inBackground } from '../../util/clock.ts';
+import { Deque } from '../../util/deque.ts';
 import { closed, isError } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { randomHex, type LeaseName } from '../../protocol/lease-name.ts';
@@ -61,7 +62,7 @@ export class StateCell<State, Operation, Result> {
   readonly #closing = new AbortController();
   /** The number of calls that are watching the state. */
   #followers = 0;
-  readonly #waiting: PendingOperation<Operation, Result>[] = [];
+  readonly #waiting = new Deque<PendingOperation<Operation, Result>>();
   #sequence = 0;
   /** Whether the last write showed that other processes also write this state. */
   #isShared = false;
@@ -126,10 +127,11 @@ export class StateCell<State, Operation, Result> {
         },
       };
       const onAbort = (): void => {
+        leave();
         if (signal) this.#giveUp(pending, reasonOf(signal));
       };
       signal?.addEventListener('abort', onAbort, { once: true });
-      this.#waiting.push(pending);
+      const leave = this.#waiting.push(pending);
       this.#writing ??= inBackground(this.#context.deps.clock, () => this.#write());
     });
   }
@@ -274,8 +276,6 @@ export class StateCell<State, Operation, Result> {
 
   #giveUp(pending: PendingOperation<Operation, Result>, reason: Error): void {
     if (!pending.isSent) {
-      const index = this.#waiting.indexOf(pending);
-      if (index !== -1) this.#waiting.splice(index, 1);
       pending.reject(reason);
       return;
     }
@@ -296,7 +296,7 @@ export class StateCell<State, Operation, Result> {
   async #write(): Promise<void> {
     // Yield once, so that operations that are submitted synchronously after this one share the same write.
     await Promise.resolve();
-    for (let first; (first = this.#waiting[0]);) {
+    for (let first; (first = this.#waiting.first);) {
       const batch = new Batch(this.#kind);
       try {
         await first.context.runInAsyncScope(() => this.#settle(batch));
@@ -321,7 +321,7 @@ export class StateCell<State, Operation, Result> {
     const backoff: Backoff = {
       onFailure: (failure, action) => {
         // All callers have given up, so a retry would only outlast them.
-        if (batch.isOver && this.#waiting.length === 0) throw errorOf(failure, action);
+        if (batch.isOver && this.#waiting.size === 0) throw errorOf(failure, action);
         return retryPolicy.onFailure(failure, action);
       },
       onConflict: () => retryPolicy.onConflict(),

@@ -358,3 +358,12 @@ describe('an interrupted counter add', () => {
     });
   });
 });
+
+it('150,000 simultaneous additions each get their own value, also if the response is lost', async () => {
+  const { world, time, a } = await usedCounter();
+  world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer' });
+  const counter = orders(a);
+  const calls = Array.from({ length: 150_000 }, () => counter.add(1));
+  expect(new Set(await time.settled(Promise.all(calls))).size).toBe(150_000);
+  expect(stored(world)).toBe('150003');
+});
