@@ -9,6 +9,7 @@ import type { DeathDetector } from '../../session/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { LabelPolicy } from './label-policy.ts';
+import type { ReleaseBatch } from './release-batch.ts';
 
 export type { Attempt };
 
@@ -50,6 +51,8 @@ export interface LockTarget {
   readonly name: LeaseName;
   readonly spec: HoldSpec;
   readonly view: LeaseView;
+  /** Set for a semaphore, in which a process can have many entries. */
+  readonly releases?: ReleaseBatch | undefined;
   /** See `Caller.isFollowUp`. */
   readonly isFollowUp?: boolean;
 }

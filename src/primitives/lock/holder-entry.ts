@@ -214,7 +214,10 @@ export class HolderEntry extends ProcessHold {
   async release(rejoin?: Rejoin): Promise<boolean> {
     if (this.#hasEnded()) return true;
     this.#end();
-    return release(this.#target, this.#grant.attempt, { rejoin });
+    const { attempt } = this.#grant;
+    attempt.leave();
+    const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
+    return this.#target.releases?.add(attempt.id, send) ?? send();
   }
 
   override lost(reason: string, loss?: LossReport): void {

@@ -2,6 +2,7 @@ import { closed, invalid } from '../../util/errors.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { checkReason } from '../../protocol/metadata.ts';
+import { ReleaseBatch } from './release-batch.ts';
 import { writeReleaseRequests } from './release-request.ts';
 import { findSemaphore, resize } from './resize.ts';
 import { Cohort } from './cohort.ts';
@@ -111,8 +112,9 @@ export class Locks {
       if (known) return known;
       const context = this.#context;
       const view = new LeaseView(context.api, name.lease, context.deps);
+      const releases = mode === 'permit' ? new ReleaseBatch() : undefined;
       const cohort = new Cohort(
-        { context, name, spec, view },
+        { context, name, spec, view, releases },
         () => void this.#cohorts.delete(key),
       );
       this.#cohorts.set(key, cohort);

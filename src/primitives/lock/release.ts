@@ -167,7 +167,7 @@ async function writeRelease(
   const plan = planRelease(record, {
     attemptId: attempt.id,
     isReader: target.spec.mode === 'shared',
-    isDead: deaths.isDead,
+    isDead: (entry) => target.releases?.has(entry.id) === true || deaths.isDead(entry),
     mayLabel: labelPolicy.isAllowed,
     mayRejoin: rejoin?.isPossible(record) ?? false,
     hasRejoinFailed: rejoin?.hasFailed ?? false,

@@ -24,6 +24,20 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
+  it('releases 50 permits of one process in two writes, and keeps its other permit', async () => {
+    const { world, time, a, b } = new World();
+    const calls = Array.from({ length: 51 }, () => gpu(a, 51).acquire());
+    const [kept, ...held] = await time.settled(Promise.all(calls));
+    const waiting = gpu(b, 51).acquire({ permits: 50 });
+    await time.advance(2_000);
+    const before = world.requests.length;
+    await time.settled(Promise.all(held.map((one) => one.release())));
+    expect(world.requests.slice(before).filter(on('a', undefined, 'gpu'))).toHaveLength(2);
+    await time.settled(waiting, 50);
+    expect(kept?.valid).toBe(true);
+    expect(world.holders('gpu')).toHaveLength(2);
+  });
+
   it('keeps its watch when a process that already has the maximum of 100 watches acquires a second permit', async () => {
     const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
