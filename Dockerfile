@@ -9,12 +9,13 @@ ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot
 # All commands run in this image, on the builder's own architecture. So other architectures need no emulation.
 ARG BUILD_IMAGE=${NODE_IMAGE}
-# BuildKit sets both. Other builders may need them as arguments, such as --build-arg BUILDPLATFORM=linux/amd64.
+# BuildKit sets both. Other builders may need them as arguments, such as --build-arg BUILDER_PLATFORM=linux/amd64.
+# The names are our own, because current buildah and podman reject a redefinition of BUILDPLATFORM.
 # Every stage names its platform, because buildah 1.28 would otherwise keep that of the previous stage.
-ARG BUILDPLATFORM=$BUILDPLATFORM
+ARG BUILDER_PLATFORM=$BUILDPLATFORM
 ARG IMAGE_PLATFORM=$TARGETPLATFORM
 
-FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
+FROM --platform=$BUILDER_PLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
@@ -28,7 +29,7 @@ RUN LEASEHOLD_BUILD_COMMIT=$COMMIT npm run build && find dist -name '*.map' -del
 
 FROM --platform=$IMAGE_PLATFORM ${NODE_IMAGE} AS node
 
-FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS application
+FROM --platform=$BUILDER_PLATFORM ${BUILD_IMAGE} AS application
 ARG TARGETARCH
 ARG TINI_VERSION=
 WORKDIR /packages

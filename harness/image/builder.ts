@@ -10,7 +10,7 @@ export const ARCHITECTURES = ['amd64', 'arm64'] as const;
 export type Architecture = (typeof ARCHITECTURES)[number];
 export const HOST_ARCHITECTURE: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
 /** A build argument that Docker's legacy builder and old versions of buildah do not set. */
-export const BUILDPLATFORM = `linux/${HOST_ARCHITECTURE}`;
+export const BUILDER_PLATFORM = `linux/${HOST_ARCHITECTURE}`;
 
 interface ImageBuild {
   readonly tag: string;
@@ -37,11 +37,13 @@ export interface Builder {
   pushIndex(name: string, images: readonly string[]): Promise<string>;
 }
 
-export const dockerBuilder: Builder = builder('docker', [], ['docker', 'save', '--output']);
+export const dockerBuilder: Builder = builder('docker', []);
 
 /** @throws ClusterUnavailableError if no builder is installed */
 export async function findBuilder(): Promise<Builder> {
-  if (await hasDocker()) return dockerBuilder;
+  const info = await dockerInfo();
+  // `docker` may be podman, which lacks `buildx imagetools`. Behind a symlink, even its --version says "docker".
+  if (info !== undefined && !info.includes('buildahVersion')) return dockerBuilder;
   return findDaemonlessBuilder();
 }
 
@@ -54,10 +56,8 @@ export async function findBuilder(): Promise<Builder> {
 export async function findDaemonlessBuilder(): Promise<Builder> {
   // When building as root, buildah and podman work in a chroot on the host network and need no namespaces.
   const isolation = ['--isolation', 'chroot', '--network', 'host', '--layers', '--pull=missing'];
-  if (await findProgram('buildah')) return builder('buildah', isolation, undefined);
-  if (await findProgram('podman')) {
-    return builder('podman', isolation, ['podman', 'save', '--output']);
-  }
+  if (await findProgram('buildah')) return builder('buildah', isolation);
+  if (await findProgram('podman')) return builder('podman', isolation);
   throw new ClusterUnavailableError(
     'no image builder is installed: apt-get install --no-install-recommends buildah (or docker, podman)',
   );
@@ -65,20 +65,14 @@ export async function findDaemonlessBuilder(): Promise<Builder> {
 
 /** Whether a Docker daemon responds. The Docker client alone is not enough. */
 export async function hasDocker(): Promise<boolean> {
-  if ((await findProgram('docker')) === undefined) return false;
-  try {
-    await runCommand('docker', 'info');
-    return true;
-  } catch {
-    return false;
-  }
+  return (await dockerInfo()) !== undefined;
 }
 
-function builder(
-  name: Builder['name'],
-  options: readonly string[],
-  save: readonly string[] | undefined,
-): Builder {
+function dockerInfo(): Promise<string | undefined> {
+  return runCommand('docker', 'info').catch(() => undefined);
+}
+
+function builder(name: Builder['name'], options: readonly string[]): Builder {
   return {
     name,
     async build({ tag, directory, file = 'Dockerfile', arguments: values = {}, architecture }) {
@@ -92,12 +86,21 @@ function builder(
       ]);
     },
     async save(tag, archive) {
-      if (save === undefined) await run(name, ['push', tag, `docker-archive:${archive}:${tag}`]);
-      else await run(save[0] ?? name, [...save.slice(1), archive, tag]);
+      if (name === 'buildah') return run(name, ['push', tag, `docker-archive:${archive}:${tag}`]);
+      // podman would save a short name as localhost/NAME, under which no kubelet finds the image.
+      const saved = name === 'podman' ? qualifiedName(tag) : tag;
+      if (saved !== tag) await run(name, ['tag', tag, saved]);
+      return run(name, ['save', '--output', archive, saved]);
     },
     pushIndex: (index, images) =>
       name === 'docker' ? pushWithDocker(index, images) : pushManifestList(name, index, images),
   };
+}
+
+/** Adds the registry that Kubernetes assumes for a short image name. */
+function qualifiedName(image: string): string {
+  if (!image.includes('/')) return `docker.io/library/${image}`;
+  return /^(localhost|[^/]*[.:][^/]*)\//.test(image) ? image : `docker.io/${image}`;
 }
 
 /** Docker can combine only images that are in the registry already. */

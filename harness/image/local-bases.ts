@@ -5,7 +5,7 @@ import { cacheRoot } from '../cluster/binaries.ts';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
 import { runCommand } from '../node/command.ts';
 import { findProgram, missingPackages } from '../node/packages.ts';
-import { type Architecture, type Builder, BUILDPLATFORM, HOST_ARCHITECTURE } from './builder.ts';
+import { type Architecture, type Builder, BUILDER_PLATFORM, HOST_ARCHITECTURE } from './builder.ts';
 
 export const localNodeImage = 'localhost/leasehold-base/node:24-trixie';
 
@@ -35,7 +35,7 @@ export async function localBases(
     tag: runtimeTag,
     directory,
     file: 'local-runtime.Dockerfile',
-    arguments: { BUILD: localNodeImage, BUILDPLATFORM, ARCHITECTURE: architecture },
+    arguments: { BUILD: localNodeImage, BUILDER_PLATFORM, ARCHITECTURE: architecture },
   });
   const node =
     architecture === HOST_ARCHITECTURE ? localNodeImage : await foreignNode(builder, architecture);

@@ -1,8 +1,8 @@
 # In the place of distroless, where no registry can be reached: the same Debian packages without a
 # package manager.
 ARG BUILD
-ARG BUILDPLATFORM
-FROM --platform=$BUILDPLATFORM ${BUILD} AS packages
+ARG BUILDER_PLATFORM
+FROM --platform=$BUILDER_PLATFORM ${BUILD} AS packages
 ARG ARCHITECTURE
 RUN dpkg --add-architecture "$ARCHITECTURE" \
  && apt-get update \

@@ -5,7 +5,7 @@ import { currentCommit } from '../util/commit.ts';
 import { VERSION } from '../../src/client/version.ts';
 import { buildDriver, LANGUAGES } from '../clients/languages.ts';
 import { runCommand } from '../node/command.ts';
-import { type Architecture, type Builder, BUILDPLATFORM, HOST_ARCHITECTURE } from './builder.ts';
+import { type Architecture, type Builder, BUILDER_PLATFORM, HOST_ARCHITECTURE } from './builder.ts';
 import { localBases, localNodeImage } from './local-bases.ts';
 
 const projectDirectory = join(import.meta.dirname, '../..');
@@ -21,6 +21,11 @@ export async function baseImages(
   return isWithoutRegistries ? localBases(builder, architecture) : {};
 }
 
+/** Returns the build arguments that select the platforms of the Dockerfile's stages. */
+export function platformArguments(architecture: Architecture): Record<string, string> {
+  return { BUILDER_PLATFORM, TARGETARCH: architecture, IMAGE_PLATFORM: `linux/${architecture}` };
+}
+
 /** Builds the image of this project from its Dockerfile. */
 export async function buildProjectImage(
   builder: Builder,
@@ -28,8 +33,7 @@ export async function buildProjectImage(
   architecture?: Architecture,
 ): Promise<void> {
   const bases = await baseImages(builder, architecture);
-  const TARGETARCH = architecture ?? HOST_ARCHITECTURE;
-  const platforms = { BUILDPLATFORM, TARGETARCH, IMAGE_PLATFORM: `linux/${TARGETARCH}` };
+  const platforms = platformArguments(architecture ?? HOST_ARCHITECTURE);
   await builder.build({
     tag,
     directory: projectDirectory,
