@@ -129,12 +129,12 @@ spec:
       volumes:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .topologySpreadConstraints }}
+      {{- if .topologySpreadConstraints }}
       topologySpreadConstraints:
-        {{- toYaml . | nindent 8 }}
-      {{- else with .spreadOver }}
+        {{- toYaml .topologySpreadConstraints | nindent 8 }}
+      {{- else if .spreadOver }}
       topologySpreadConstraints:
-        {{- range . }}
+        {{- range .spreadOver }}
         - topologyKey: {{ . | quote }}
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway

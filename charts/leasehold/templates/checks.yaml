@@ -1,6 +1,6 @@
 {{- /* Renders nothing. What would fail in the middle of an install or upgrade fails here, before anything has changed. */}}
 {{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
-{{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off" .Capabilities.KubeVersion.Version) }}
+{{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
 {{- end }}
 {{- if and .Values.operator.enabled .Values.operator.jobLocks (not .Values.operator.podLocks) }}
 {{- fail "operator.jobLocks needs Pod locks: set operator.podLocks=true, or operator.jobLocks=false" }}

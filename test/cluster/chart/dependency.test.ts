@@ -48,6 +48,16 @@ test("another chart can add the sidecar to its Pods with the guide's templates",
   });
 });
 
+test("a parent chart sets the registry with the README's values, and not with global.imageRegistry", async () => {
+  const [, values = ''] =
+    /```yaml\n(leasehold:[^]*?)```/.exec(readPage(`${chart}/README.md`)) ?? [];
+  const options = ['--set', 'global.imageRegistry=global.example.com', '-f', '-'];
+  const rendered = async (input: string): Promise<string> =>
+    JSON.stringify(await template('shop', parent(), options, input));
+  expect(await rendered('')).toContain('"image":"leasehold:');
+  expect(await rendered(values)).toContain('"image":"mirror.example.com/leasehold:');
+});
+
 async function namesOf(...options: readonly string[]): Promise<string[]> {
   return (await template('shop', parent(), options)).map(({ metadata }) => metadata.name);
 }

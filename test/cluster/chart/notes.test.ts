@@ -36,3 +36,16 @@ test('the notes warn only about an upgrade that turns Pod locks off, and their r
   await site.helm(...rollback.split(' '));
   expect(await site.kubectl('get', 'deployments', '-A', '-o', 'yaml')).toContain('--pod-locks');
 });
+
+test('the notes of a bare install report the unpublished image and that Pod locks are off, and their values fix both', async () => {
+  await using site = await ChartCluster.open();
+  const notes = await site.helm('install', 'leasehold', chart);
+  expect(notes).toMatch(/NOT PUBLISHED.*Pod locks are off/s);
+
+  const [flags = ''] = /--reuse-values .*/.exec(notes) ?? [];
+  const [, podLocks = ''] = /To turn them on, set (.*)\./.exec(notes) ?? [];
+  const image = flags.replace('<registry>', 'registry.example.com').split(' ');
+  const fixed = await site.helm('upgrade', 'leasehold', chart, ...image, '--set', podLocks);
+  expect(fixed).toMatch(/Image: registry.example.com\/leasehold:.*Pod locks are on/s);
+  expect(fixed).not.toMatch(/NOT PUBLISHED|Pod locks are off/);
+});
