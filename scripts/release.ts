@@ -23,6 +23,7 @@ Needs Helm, and Docker with buildx, buildah or podman.
   --registry <host[/path]>  push the image to <host[/path]>/leasehold, and a
                             chart that uses it to <host[/path]>/charts/leasehold.
                             Log in first, with Helm too: helm registry login
+                            On Amazon ECR, first create both repositories.
                             The image archives then need skopeo.
   --no-clients              leave out the wheel and the jars, which need Python,
                             a JDK and Maven

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
-import { readPage } from '../../../harness/docs/tables.ts';
+import { commandOn } from '../../../harness/docs/commands.ts';
 import { root } from '../../../harness/helm/helm.ts';
 import { ARCHITECTURES, findDaemonlessBuilder } from '../../../harness/image/builder.ts';
 import { baseImages } from '../../../harness/image/project.ts';
@@ -49,6 +49,8 @@ beforeAll(async () => {
   await mkdir(join(home, 'certificates'));
   await writeFile(join(home, 'certificates/registry.crt'), authority.certificate);
   vi.stubEnv('SSL_CERT_DIR', `${join(home, 'certificates')}:/etc/ssl/certs`);
+  // A Docker daemon would not trust them. Hide it, so that the release is built with buildah.
+  vi.stubEnv('DOCKER_HOST', `unix://${join(home, 'no-docker.sock')}`);
   // The nodes get only the applications' image, and must pull that of leasehold.
   const nodes = cleanup.use(await startNodes({ count: 2, archives: node.archives.slice(1) }));
   registry = cleanup.use(await startRegistry(nodes, authority)).address;
@@ -87,13 +89,6 @@ async function sh(command: string): Promise<string> {
   const env = { ...helmEnvironment(environment.kubeconfig), ...helm };
   const options = { cwd: home, env, maxBuffer: Infinity };
   return (await promisify(execFile)('bash', ['-ec', script], options)).stdout;
-}
-
-/** Returns the first command on a page that starts with these words. */
-function commandOn(page: string, start: string): string {
-  const [command] = new RegExp(`(?<=^\\$ )${start}(.*\\\\\\n)*.*`, 'm').exec(readPage(page)) ?? [];
-  if (command === undefined) throw new Error(`${page} has no command "${start}"`);
-  return command;
 }
 
 /** Waits for the operator's rollout, and returns its image. */

@@ -20,6 +20,7 @@ import { checkBundledDependencies } from './bundled-dependencies.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAMS = join(import.meta.dirname, 'programs');
 const MAX_BYTES = 15_000_000;
+const OLDEST_NODE = '22.19.0';
 const PROGRAMS_TO_RUN = ['lock.ts', 'testing.ts', 'redlock.ts', 'on-redlock.ts'];
 const NODE10 = ['--moduleResolution', 'node10', '--ignoreDeprecations', '6.0'];
 
@@ -72,6 +73,15 @@ try {
   run(modules, 'node', 'lock.js');
   run(modules, 'node', 'testing.js');
   run(modules, 'node', 'redlock.js');
+
+  step('run both on the oldest supported Node');
+  const oldest = folder('oldest-node');
+  install(oldest, `node@${OLDEST_NODE}`);
+  const node = join(oldest, 'node_modules/node/bin/node');
+  for (const cwd of [commonjs, modules]) {
+    run(cwd, node, 'testing.js');
+    run(cwd, node, leasehold, 'run', '--', node, 'lock.js');
+  }
 
   step('test in jsdom, with Jest and Vitest');
   const jsdom = folder('jsdom');
