@@ -56,11 +56,22 @@ export async function findBuilder(): Promise<Builder> {
 export async function findDaemonlessBuilder(): Promise<Builder> {
   // When building as root, buildah and podman work in a chroot on the host network and need no namespaces.
   const isolation = ['--isolation', 'chroot', '--network', 'host', '--layers', '--pull=missing'];
-  if (await findProgram('buildah')) return builder('buildah', isolation);
-  if (await findProgram('podman')) return builder('podman', isolation);
+  const options = [...isolation, ...(await currentUlimits())];
+  if (await findProgram('buildah')) return builder('buildah', options);
+  if (await findProgram('podman')) return builder('podman', options);
   throw new ClusterUnavailableError(
     'no image builder is installed: apt-get install --no-install-recommends buildah (or docker, podman)',
   );
+}
+
+/** Without these flags, current buildah raises the limits for RUN, which fails for root without CAP_SYS_RESOURCE. */
+async function currentUlimits(): Promise<string[]> {
+  if (process.platform !== 'linux') return [];
+  const limits = await readFile('/proc/self/limits', 'utf8');
+  return Object.entries({ nofile: 'open files', nproc: 'processes' }).flatMap(([name, title]) => {
+    const [, hard] = new RegExp(String.raw`^Max ${title} +\S+ +(\d+)`, 'm').exec(limits) ?? [];
+    return hard === undefined ? [] : ['--ulimit', `${name}=${hard}:${hard}`];
+  });
 }
 
 /** Whether a Docker daemon responds. The Docker client alone is not enough. */
