@@ -13,7 +13,7 @@ const MANUAL = 'docs/operations/install.md';
 const directory = useDirectory();
 
 function oldestHelm(args: readonly string[]): Promise<string> {
-  return runCommand(OLDEST_HELM.program, '--kubeconfig', directory('none'), ...args);
+  return runCommand('env', `KUBECONFIG=${directory('none')}`, OLDEST_HELM.program, ...args);
 }
 
 needs(OLDEST_HELM).describe('the oldest supported Helm', () => {
