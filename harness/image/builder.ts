@@ -56,7 +56,7 @@ export async function findBuilder(): Promise<Builder> {
 export async function findDaemonlessBuilder(): Promise<Builder> {
   // When building as root, buildah and podman work in a chroot on the host network and need no namespaces.
   const isolation = ['--isolation', 'chroot', '--network', 'host', '--layers', '--pull=missing'];
-  const options = [...isolation, ...(await currentUlimits())];
+  const options = [...isolation, ...(await ulimitFlags())];
   if (await findProgram('buildah')) return builder('buildah', options);
   if (await findProgram('podman')) return builder('podman', options);
   throw new ClusterUnavailableError(
@@ -64,13 +64,17 @@ export async function findDaemonlessBuilder(): Promise<Builder> {
   );
 }
 
+/** buildah 1.28 may lower its own limit of processes to this value before it applies --ulimit. */
+const MAX_ULIMIT = 32_768;
+
 /** Without these flags, current buildah raises the limits for RUN, which fails for root without CAP_SYS_RESOURCE. */
-async function currentUlimits(): Promise<string[]> {
+async function ulimitFlags(): Promise<string[]> {
   if (process.platform !== 'linux') return [];
   const limits = await readFile('/proc/self/limits', 'utf8');
   return Object.entries({ nofile: 'open files', nproc: 'processes' }).flatMap(([name, title]) => {
     const [, hard] = new RegExp(String.raw`^Max ${title} +\S+ +(\d+)`, 'm').exec(limits) ?? [];
-    return hard === undefined ? [] : ['--ulimit', `${name}=${hard}:${hard}`];
+    const limit = String(Math.min(Number(hard ?? Infinity), MAX_ULIMIT));
+    return ['--ulimit', `${name}=${limit}:${limit}`];
   });
 }
 

@@ -1,5 +1,5 @@
 /** Runs each image builder on tiny base images. test/e2e/release builds the whole image. */
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
@@ -26,6 +26,8 @@ import {
 } from '../../support/tools.ts';
 
 const { PATH = '' } = process.env;
+/** A program that runs in an empty image. */
+const TINI = '/usr/bin/tini-static';
 
 for (const [title, tool] of Object.entries({
   "the system's buildah": SYSTEM_BUILDAH,
@@ -33,7 +35,7 @@ for (const [title, tool] of Object.entries({
   "the system's podman, also installed as docker,": SYSTEM_PODMAN,
   'current podman, also installed as docker,': CURRENT_PODMAN,
 })) {
-  needs(tool, installed('docker-registry')).describe(title, () => {
+  needs(tool, installed('docker-registry'), installed(TINI, 'tini')).describe(title, () => {
     testBuilder(tool);
   });
 }
@@ -82,6 +84,14 @@ function testBuilder(tool: Tool): void {
     }
     await builder.pushIndex(name, ARCHITECTURES.map(tagOf));
   }
+
+  test('executes a RUN step', async () => {
+    await copyFile(TINI, directory('image/tini'));
+    const steps = 'FROM scratch\nCOPY tini /\nRUN ["/tini", "--version"]\n';
+    await writeFile(directory('image/Dockerfile'), steps);
+    const build = builder.build({ tag: 'run:1', directory: directory('image') });
+    await expect(build).resolves.toBeUndefined();
+  });
 
   test.each([
     ['the default platform', undefined] as const,
