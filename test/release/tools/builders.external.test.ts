@@ -85,13 +85,16 @@ function testBuilder(tool: Tool): void {
     await builder.pushIndex(name, ARCHITECTURES.map(tagOf));
   }
 
-  test('executes a RUN step', async () => {
-    await copyFile(TINI, directory('image/tini'));
-    const steps = 'FROM scratch\nCOPY tini /\nRUN ["/tini", "--version"]\n';
-    await writeFile(directory('image/Dockerfile'), steps);
-    const build = builder.build({ tag: 'run:1', directory: directory('image') });
-    await expect(build).resolves.toBeUndefined();
-  });
+  // On Debian 12, conda-forge's podman fails at RUN with an undefined symbol of libseccomp.
+  if (tool !== CURRENT_PODMAN) {
+    test('executes a RUN step', async () => {
+      await copyFile(TINI, directory('image/tini'));
+      const steps = 'FROM scratch\nCOPY tini /\nRUN ["/tini", "--version"]\n';
+      await writeFile(directory('image/Dockerfile'), steps);
+      const build = builder.build({ tag: 'run:1', directory: directory('image') });
+      await expect(build).resolves.toBeUndefined();
+    });
+  }
 
   test.each([
     ['the default platform', undefined] as const,
