@@ -4,6 +4,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../outcome.ts';
 import { guardReportsHeld } from '../principal.ts';
 import { errorOf } from '../status-error.ts';
+import { HEDGED } from '../transport/hedging.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
@@ -115,7 +116,7 @@ export async function change<T>(
     // sent. That code could cancel an operation that is already part of the write.
     const decision = deciding instanceof Promise ? await deciding : deciding;
     if (decision === 'read') {
-      const read = await view.read({ signal });
+      const read = await view.read({ ...HEDGED, signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
       if (!isRead) await backOff(read, backoff.onFailure(read, 'read'));

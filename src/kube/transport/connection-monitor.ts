@@ -1,7 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
-import { OverduePolicy } from './overdue.ts';
+import { isBulk, OverduePolicy } from './overdue.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
 /** Each replacement reopens all watches, so a lossy network must not cause one after another. */
@@ -89,7 +89,7 @@ export class ConnectionMonitor {
     send: (hooks: Hooks) => Promise<Outcome<T>>,
     onOvertaken?: () => void,
   ): Promise<Outcome<T>> {
-    const { signal, method } = request;
+    const { signal } = request;
     const call = { request, sentAt: Infinity, abort: new AbortController(), onOvertaken };
     const abort = (): void => call.abort.abort();
     if (signal?.aborted) abort();
@@ -98,7 +98,7 @@ export class ConnectionMonitor {
     const onSent = (): void => {
       call.sentAt = this.#clock.now();
       if (!isBulk(request)) this.#sentinels.add(call);
-      cancel = this.#policy.schedule(method, call.sentAt, () => {
+      cancel = this.#policy.schedule(request, call.sentAt, () => {
         this.#overdue.add(call);
         if (call.sentAt < this.#replacedAt) giveUp(call);
         else this.#onOverdue(request);
@@ -120,12 +120,12 @@ export class ConnectionMonitor {
   #onResponse(call: InFlight, outcome: Outcome<unknown>): void {
     const { request, sentAt } = call;
     const now = this.#clock.now();
-    this.#policy.record(isBulk(request) ? request.method : 'server', now - sentAt, now);
+    this.#policy.record(request, now - sentAt, now);
     if (!isBulk(request)) this.#checkConnections(call, outcome, now);
     if (outcome.status === 429) return;
     for (const earlier of this.#overdue) {
       // This response may have raised the limit, as the first one after a stall does.
-      const limitMs = this.#policy.limitMs(earlier.request.method, now);
+      const limitMs = this.#policy.limitMs(earlier.request, now);
       const isOvertaken = sentAt - earlier.sentAt >= limitMs / 2;
       if (isOvertaken && !earlier.abort.signal.aborted) earlier.onOvertaken?.();
     }
@@ -135,7 +135,7 @@ export class ConnectionMonitor {
     if (now < this.#replacedAt + MIN_REPLACE_INTERVAL_MS) return;
     for (const earlier of this.#sentinels) {
       // Half of the time is enough, because a renewal may be hedged shortly before it is overdue.
-      if (sentAt - earlier.sentAt < this.#policy.limitMs(request.method, now) / 2) return;
+      if (sentAt - earlier.sentAt < this.#policy.limitMs(request, now) / 2) return;
       if (earlier.sentAt >= this.#replacedAt && overtakes(request, outcome, earlier.request)) {
         this.#replaceConnections(now);
         return;
@@ -174,11 +174,6 @@ export class ConnectionMonitor {
       },
     };
   }
-}
-
-/** Whether the request is one of a call. There are so many of those that a single slow one says little about the server. */
-function isBulk({ lane = 'requests' }: Sent): boolean {
-  return lane === 'requests';
 }
 
 /**

@@ -6,54 +6,71 @@ const MIN_OVERDUE_MS = 1_000;
 const LATENCY_FACTOR = 3;
 /** How long a slow response counts as the recent latency. */
 const LATENCY_WINDOW_MS = 30_000;
+const STEP_MS = MIN_OVERDUE_MS / 2;
 
-type Method = KubeRequest['method'];
-/** Renewals and probes show the latency of the server. A webhook can add to it for a single method. */
-type LatencyKey = Method | 'server';
+type RequestKind = Pick<KubeRequest, 'method' | 'lane'>;
+
+interface Latency {
+  readonly ms: number;
+  readonly at: number;
+}
+
+/** Whether the request is one of a call. There are so many of those that a single slow one says little about the server. */
+export function isBulk({ lane = 'requests' }: RequestKind): boolean {
+  return lane === 'requests';
+}
 
 /** Decides when a request is overdue, from the latency of recent responses. */
 export class OverduePolicy {
   readonly #clock: Clock;
-  readonly #slowest = new Map<LatencyKey, { readonly latencyMs: number; readonly at: number }>();
+  /** Renewals and probes go by their slowest response, because a false alarm replaces all connections and watches. */
+  #slowest: Latency | undefined;
+  /**
+   * Calls go by a peak EWMA, which jumps to a slow response and decays with quick ones. So hedging resumes soon after
+   * a stall. Each method also has its own, because a webhook can delay a single method.
+   */
+  readonly #peaks = new Map<RequestKind['method'] | 'all', Latency>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  record(key: LatencyKey, latencyMs: number, now: number): void {
-    if (latencyMs >= this.#latencyOf(key, now)) this.#slowest.set(key, { latencyMs, at: now });
+  record(request: RequestKind, ms: number, now: number): void {
+    if (!isBulk(request) && ms >= recent(this.#slowest, now)) this.#slowest = { ms, at: now };
+    for (const key of ['all', request.method] as const) {
+      const average = (recent(this.#peaks.get(key), now) + ms) / 2;
+      this.#peaks.set(key, { ms: Math.max(ms, average), at: now });
+    }
   }
 
-  limitMs(method: Method, now: number): number {
-    const latencyMs = Math.max(this.#latencyOf('server', now), this.#latencyOf(method, now));
-    return Math.max(MIN_OVERDUE_MS, LATENCY_FACTOR * latencyMs);
+  limitMs(request: RequestKind, now: number): number {
+    const ofServer = recent(isBulk(request) ? this.#peaks.get('all') : this.#slowest, now);
+    const ofMethod = recent(this.#peaks.get(request.method), now);
+    return Math.max(MIN_OVERDUE_MS, LATENCY_FACTOR * Math.max(ofServer, ofMethod));
   }
 
   /**
    * Calls `onOverdue` when a request that is sent now becomes overdue. The returned function cancels that. Time passes
    * in steps, and a late step does not count: a blocked event loop runs its timers before it reads the response.
    */
-  schedule(method: Method, sentAt: number, onOverdue: () => void): () => void {
+  schedule(request: RequestKind, sentAt: number, onOverdue: () => void): () => void {
     let cancel: () => void;
     const wait = (waitedMs: number, since: number): void => {
-      const limitMs = this.limitMs(method, since);
-      if (waitedMs >= limitMs) {
+      if (waitedMs >= this.limitMs(request, since)) {
         onOverdue();
         return;
       }
-      const stepMs = limitMs / 2;
-      cancel = this.#clock.schedule(stepMs, () => {
+      cancel = this.#clock.schedule(STEP_MS, () => {
         const now = this.#clock.now();
-        const isLate = now - since > 1.5 * stepMs;
-        wait(isLate ? waitedMs : waitedMs + stepMs, now);
+        const isLate = now - since > 1.5 * STEP_MS;
+        wait(isLate ? waitedMs : waitedMs + STEP_MS, now);
       });
     };
     wait(0, sentAt);
     return () => cancel();
   }
+}
 
-  #latencyOf(key: LatencyKey, now: number): number {
-    const slowest = this.#slowest.get(key);
-    return slowest && now - slowest.at < LATENCY_WINDOW_MS ? slowest.latencyMs : 0;
-  }
+function recent(latency: Latency | undefined, now: number): number {
+  return latency && now - latency.at < LATENCY_WINDOW_MS ? latency.ms : 0;
 }

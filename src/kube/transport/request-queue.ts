@@ -8,8 +8,12 @@ import { Deque } from '../../util/deque.ts';
  */
 export type Priority = 'finish' | 'normal' | 'start';
 
-/** Returns the connection to the queue. */
-export type Permit = () => void;
+/**
+ * Returns the connection to the queue.
+ *
+ * @param isTooLate - whether the request ran out of time, which is how a try gives up
+ */
+export type Permit = (isTooLate?: boolean) => void;
 
 /** Sends a queued request. */
 type Admit = (isOldestStart: boolean) => void;
@@ -75,8 +79,9 @@ export class RequestQueue {
         settle(undefined);
       };
       const remove = this.#enqueue(priority, (isOldestStart) =>
-        settle(() => {
-          if (signal?.aborted) this.#fifoShare = Math.max(MIN_FIFO_SHARE, this.#fifoShare / 2);
+        settle((isTooLate = false) => {
+          if (isTooLate || signal?.aborted)
+            this.#fifoShare = Math.max(MIN_FIFO_SHARE, this.#fifoShare / 2);
           else if (isOldestStart) this.#fifoShare = Math.min(1, this.#fifoShare + FIFO_SHARE_STEP);
           this.#release();
         }),

@@ -196,15 +196,16 @@ export class Transport implements Requests {
     );
     const release = await queued;
     if (!release) return OVERLOADED;
+    if (waitsForCaller) deadline.at = this.#clock.now() + timeout;
+    const left = deadline.at - this.#clock.now();
+    const hasWaited = queued instanceof Promise && lane === 'requests';
+    const isTooLate = hasWaited && left <= Math.min(MIN_REMAINING_MS, timeout / 2);
     try {
-      if (waitsForCaller) deadline.at = this.#clock.now() + timeout;
-      const left = deadline.at - this.#clock.now();
-      const hasWaited = queued instanceof Promise && lane === 'requests';
-      if (hasWaited && left <= Math.min(MIN_REMAINING_MS, timeout / 2)) return OVERLOADED;
+      if (isTooLate) return OVERLOADED;
       if (left <= 0 || signal?.aborted) return notSent('the deadline has passed');
       return await this.#sendOnce<T>(request, left, refusedCredentials);
     } finally {
-      release();
+      release(isTooLate || this.#clock.now() >= deadline.at);
     }
   }
 

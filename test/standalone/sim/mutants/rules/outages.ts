@@ -103,7 +103,7 @@ export const outages: Rules = {
     rule: 'or in a blocked event loop does not count',
     without: 'Each pause of the process causes probes and hedges.',
     file: OVERDUE,
-    find: 'isLate ? waitedMs : waitedMs + stepMs',
+    find: 'isLate ? waitedMs : waitedMs + STEP_MS',
     replace: 'waitedMs + now - since',
     shownBy: HEDGING_TEST,
   },
