@@ -43,6 +43,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'a slow and a stopped API server, compared with client-go and version 0.4.0; further arguments select scenarios, and `nodes` needs Linux and root',
     () => import('./control-plane/measure.ts'),
   ],
+  overload: [
+    'successes against offered load; further arguments select `library`, `sidecar` or `server`',
+    () => import('./overload/measure.ts'),
+  ],
   pods: [
     'a rolling update and the death of a lock server, on a real node (needs Linux and root)',
     () => import('./pods.ts'),
