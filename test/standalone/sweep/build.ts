@@ -1,0 +1,37 @@
+import { join } from 'node:path';
+import { Worker } from '../../../harness/process/worker.ts';
+import type { Cell } from './cells.ts';
+
+export interface Result {
+  /** The calls that had released their lock 5 s after the last call began. */
+  readonly successes: number;
+  /** Beside its calls, each client holds one lock and one term throughout. */
+  readonly lostHolds: number;
+  readonly warnings: number;
+  readonly requests: number;
+  /** The distinct errors of the calls, with `N` for each number. */
+  readonly errors: readonly string[];
+}
+
+/** One version of the library, by default the sources. It has its own process, because cells replace the timers. */
+export class Build implements AsyncDisposable {
+  readonly #entry: string;
+  #worker: Worker | undefined;
+
+  constructor(entry = join(import.meta.dirname, '../../../src/index.ts')) {
+    this.#entry = entry;
+  }
+
+  /** Calls must not overlap. */
+  run(cell: Cell, seed = 1): Promise<Result> {
+    this.#worker ??= new Worker(join(import.meta.dirname, 'worker.ts'), [], {
+      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+      LEASEHOLD_SWEEP_ENTRY: this.#entry,
+    });
+    return this.#worker.call<Result>('run', { cell, seed });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#worker?.kill();
+  }
+}

@@ -1,0 +1,69 @@
+/** `npm run sweep -- [PATTERN]` compares the checkout with released versions. See CONTRIBUTING.md. */
+import { join } from 'node:path';
+import { findRelease } from '../../../harness/util/released-build.ts';
+import { COMMITS, RELEASES } from '../../../harness/util/releases.ts';
+import { Build } from './build.ts';
+import { CELLS, nameOf, type Cell } from './cells.ts';
+import { TRADES } from './trades.ts';
+import { meanOf, verdictOf, type Score } from './verdict.ts';
+
+/** Version 0.4.0 and all later ones. */
+const COMPARED = COMMITS.slice(COMMITS.indexOf('ae1e30f1a704'));
+/** One seed can be bad luck, so a cell fails only by its mean over this many. */
+const SEEDS_TO_CONFIRM = 10;
+
+const pattern = new RegExp(process.argv[2] ?? '');
+const cells = CELLS.filter((cell) => pattern.test(nameOf(cell)));
+if (cells.length === 0) {
+  console.error(`Usage: npm run sweep -- [PATTERN]\n\nThe cells:\n${CELLS.map(nameOf).join('\n')}`);
+  process.exit(2);
+}
+
+await using stack = new AsyncDisposableStack();
+const checkout = stack.use(new Build());
+const releases: Build[] = [];
+for (const commit of COMPARED) {
+  const directory = await findRelease(commit, RELEASES[commit].build);
+  releases.push(stack.use(new Build(join(directory, 'dist/index.js'))));
+}
+
+printRow('successes (lost holds)', [
+  'checkout',
+  ...COMPARED.map((commit) => RELEASES[commit].version),
+]);
+let failures = 0;
+for (const cell of cells) {
+  const name = nameOf(cell);
+  const trade = TRADES.find((one) => name in one.cells);
+  const first = await compare(cell, 1, trade?.cells[name]);
+  const { scores, verdict } =
+    first.verdict === 'WORSE' ? await compare(cell, SEEDS_TO_CONFIRM, trade?.cells[name]) : first;
+  printRow(name, [...scores.map(format), verdict]);
+  if (trade && verdict === 'trade') console.log(`  ${trade.reason}`);
+  if (verdict === 'WORSE') failures += 1;
+}
+console.log(`\n${String(failures)} of ${String(cells.length)} cells are worse than a release.`);
+if (failures > 0) {
+  console.log('Fix them, or give the reason in test/standalone/sweep/trades.ts.');
+  process.exitCode = 1;
+}
+
+async function compare(cell: Cell, seeds: number, tradedShare: number | undefined) {
+  const scoreOf = async (build: Build): Promise<Score> => {
+    const runs: Score[] = [];
+    for (let seed = 1; seed <= seeds; seed += 1) runs.push(await build.run(cell, seed));
+    return meanOf(runs);
+  };
+  const ours = await scoreOf(checkout);
+  const theirs: Score[] = [];
+  for (const release of releases) theirs.push(await scoreOf(release));
+  return { scores: [ours, ...theirs], verdict: verdictOf(ours, theirs, tradedShare) };
+}
+
+function format({ successes, lostHolds }: Score): string {
+  return successes.toFixed(0) + (lostHolds > 0 ? ` (${String(lostHolds)})` : '');
+}
+
+function printRow(name: string, columns: readonly string[]): void {
+  console.log(name.padEnd(38) + columns.map((column) => column.padStart(10)).join(''));
+}

@@ -1,0 +1,26 @@
+import type { Result } from './build.ts';
+
+export type Score = Pick<Result, 'successes' | 'lostHolds'>;
+
+/** Random faults hit other requests in each version, so small differences mean nothing. */
+const MIN_SHARE = 0.95;
+const MAX_EXTRA_LOST_HOLDS = 0.25;
+
+export function meanOf(runs: readonly Score[]): Score {
+  const mean = (key: keyof Score): number =>
+    runs.reduce((sum, run) => sum + run[key], 0) / runs.length;
+  return { successes: mean('successes'), lostHolds: mean('lostHolds') };
+}
+
+/** @param tradedShare - the share of the best release's successes that a listed trade accepts */
+export function verdictOf(
+  ours: Score,
+  releases: readonly Score[],
+  tradedShare = MIN_SHARE,
+): 'ok' | 'trade' | 'WORSE' {
+  if (releases.some(({ lostHolds }) => ours.lostHolds > lostHolds + MAX_EXTRA_LOST_HOLDS))
+    return 'WORSE';
+  const best = Math.max(...releases.map(({ successes }) => successes));
+  if (ours.successes >= MIN_SHARE * best) return 'ok';
+  return ours.successes >= tradedShare * best ? 'trade' : 'WORSE';
+}
