@@ -1,4 +1,4 @@
-import { MAX_WAIT_MARGIN_MS } from '../../protocol/pod-lock/plan/max-wait.ts';
+import { MAX_WAIT_MARGIN_MS } from '../../protocol/pod-lock/plan/deadline.ts';
 import { MAX_WAIT_ANNOTATION, type PodLockRequest } from '../../protocol/pod-lock/request.ts';
 import { objectAt } from '../../util/lenient-json.ts';
 import { setLine, type Workload, type WorkloadProblem } from './workload.ts';

@@ -91,7 +91,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
       { event, namespace: job.namespace, job: job.name, outcome },
       `Job ${job.name} ${message}`,
     );
-  } else if (report.type !== 'job-began') {
+  } else if (report.type !== 'job-began' && report.type !== 'job-notice') {
     logPodLock(logger, report);
   }
 }

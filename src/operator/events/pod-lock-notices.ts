@@ -28,10 +28,14 @@ export function podLockNotices(report: Report): { subject: EventSubject; notice:
     },
   ];
   if (report.type === 'pod-notice') return about(report.pod, report.notice);
+  if (report.type === 'job-notice') return about(report.job, report.notice, 'Job');
   if (report.type === 'pod-ungated') {
     const { pod, lock, waitedMs, fence } = report;
     const message = `acquired lock ${lock} after a wait of ${spanText(waitedMs)}, with fencing token ${String(fence)}`;
-    return about(pod, { type: 'Normal', reason: 'LockAcquired', message });
+    const notice = { type: 'Normal', reason: 'LockAcquired', message } as const;
+    // Otherwise the last Event of a running Job would say that it waits.
+    const ofJob = pod.ownerJob ? about({ ...pod, ...pod.ownerJob }, notice, 'Job') : [];
+    return [...about(pod, notice), ...ofJob];
   }
   if (report.type === 'pod-released') {
     const why = RELEASE_TEXTS[report.reason];

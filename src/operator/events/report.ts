@@ -3,7 +3,7 @@ import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
-import type { LockingJob } from '../../protocol/pod-lock/job.ts';
+import type { JobName, LockingJob, OwnerRef } from '../../protocol/pod-lock/job.ts';
 import type { PodReleaseReason } from '../../protocol/pod-lock/release-rules.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
 import type { TermEnd } from '../proofs/term-end.ts';
@@ -137,6 +137,7 @@ export type Report =
   | { readonly type: 'deleted'; readonly session: SessionRef }
   | (PodLockRef & {
       readonly type: 'pod-ungated';
+      readonly pod: { readonly ownerJob?: OwnerRef };
       readonly fence: bigint;
       readonly waitedMs: number;
     })
@@ -155,6 +156,8 @@ export type Report =
     }
   /** Why a gated Pod waits, or what is wrong with a Pod's lock. */
   | { readonly type: 'pod-notice'; readonly pod: NamespacedPod; readonly notice: Notice }
+  /** The `pod-notice` of one of the Job's Pods. */
+  | { readonly type: 'job-notice'; readonly job: JobName; readonly notice: Notice }
   | {
       readonly type: 'failed';
       readonly what: string;

@@ -88,6 +88,7 @@ describe('a Job with scope: job', () => {
     expect(
       operator.reports.flatMap(podLockNotices).filter(({ subject }) => subject.kind === 'Job'),
     ).toMatchObject([
+      { subject: { name: 'job' }, notice: { reason: 'LockAcquired' } },
       { subject: { name: 'job' }, notice: { type: 'Warning', reason: 'LockReleased' } },
     ]);
   });

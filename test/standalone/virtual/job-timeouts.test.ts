@@ -328,6 +328,24 @@ describe('on-timeout: skip', () => {
     ]);
   });
 
+  test('passes over a run whose deletion is denied, and skips it once that is allowed', async () => {
+    let isDenied = true;
+    intercept(operator.requests, ({ method, path }, send) =>
+      isDenied && method === 'DELETE' && path.includes('/jobs/')
+        ? Promise.resolve(refused(422, 'Invalid'))
+        : send(),
+    );
+    await submit(SKIP, SCHEDULED);
+    await world.gated('next');
+    await world.remove('holder');
+    await world.time.advance(100_000);
+    expect([world.ungated(), world.entries()]).toEqual([['next'], ['next']]);
+    expect(noticesAbout(operator, 'job-1').join()).toContain('max-wait has passed');
+    isDenied = false;
+    await world.time.advance(60_000);
+    expect(world.jobs.size).toBe(0);
+  });
+
   test.each([
     ['a manual run', MANUAL],
     ['a Job without a CronJob', {}],

@@ -1,5 +1,5 @@
 import { isWaiting, type LockingPod } from '../../../protocol/pod-lock/locking-pod.ts';
-import type { RecordWrite, Step } from '../../../protocol/pod-lock/plan/draft.ts';
+import type { RecordWrite, Step, Timeout } from '../../../protocol/pod-lock/plan/draft.ts';
 import type { Admission } from '../../../protocol/pod-lock/plan/facts.ts';
 import type { LockState } from './lock-state.ts';
 import { addFinalizer, dryRunUngate, ungate } from './pod-api.ts';
@@ -26,11 +26,8 @@ export async function applyStep(state: LockState, step: Step): Promise<unknown> 
     case 'add-finalizer':
       return addFinalizer(deps.requests, step.pod);
     case 'fail-job':
-    case 'skip-job': {
-      state.processes.markBlockers(known.record);
-      const shown = deps.access.mayInspect(step.pod, known.record) ? known.record : undefined;
-      return jobs.timeOut(step, timeoutText(step, shown));
-    }
+    case 'skip-job':
+      return timeOut(state, step);
   }
 }
 
@@ -64,4 +61,16 @@ async function start({ deps, lock }: LockState, pod: LockingPod, fence: bigint):
   lockingPods.updateFromResponse(ungated);
   const waitedMs = Math.max(0, clock.wall() - pod.createdAt);
   report({ type: 'pod-ungated', namespace: lock.namespace, lock: lock.name, pod, fence, waitedMs });
+}
+
+async function timeOut(state: LockState, step: Timeout): Promise<void> {
+  const { record } = state.known;
+  state.processes.markBlockers(record);
+  const shown = state.deps.access.mayInspect(step.pod, record) ? record : undefined;
+  try {
+    await state.jobs.timeOut(step, timeoutText(step, shown));
+  } catch (error) {
+    state.failedTimeouts.set(step.pod.uid, step.cause);
+    throw error;
+  }
 }

@@ -1,10 +1,13 @@
 import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and-swap.ts';
 import { writeRecord } from '../../../kube/lease/write-record.ts';
-import type { Outcome } from '../../../kube/outcome.ts';
+import { isConflict, isMissing, type Outcome } from '../../../kube/outcome.ts';
 import { unlessNotFound } from '../../../kube/status-error.ts';
 import type { Lease } from '../../../protocol/lease.ts';
 import type { RecordWrite } from '../../../protocol/pod-lock/plan/draft.ts';
 import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
+
+/** Other writers have won each attempt of a compare-and-swap. That is normal for a busy lock. */
+export class ContentionError extends Error {}
 
 /** The latest known record of one lock: from the cache, or from a newer response. */
 export class KnownRecord {
@@ -60,18 +63,29 @@ export class KnownRecord {
 
   /** Changes the record by compare-and-swap. Returns the write that is known to have succeeded. */
   write(next: () => RecordWrite | undefined): Promise<RecordWrite | undefined> {
+    let hasConflicted = false;
     return compareAndSwap(this.#cas, this.#name, { lease: this.#record?.lease }, (lease) => {
+      hasConflicted = false;
       this.#update(lease);
       const write = next();
       if (!write) return { result: undefined };
       return {
-        write: () => this.#send(write),
+        write: async () => {
+          const outcome = await this.#send(write);
+          hasConflicted = isConflict(outcome) || (isMissing(outcome) && lease !== undefined);
+          return outcome;
+        },
         done: (response) => {
           const isDeleted = write.type === 'settle' && write.change.action === 'delete';
           this.#update(isDeleted ? undefined : (response as Lease));
           return write;
         },
       };
+    }).catch(async (error: unknown) => {
+      if (!hasConflicted) throw error;
+      // This throws if the real error was the read after the conflict.
+      await this.refresh();
+      throw new ContentionError(`lock ${this.#name} is busy`, { cause: error });
     });
   }
 

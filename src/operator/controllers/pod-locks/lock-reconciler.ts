@@ -4,6 +4,7 @@ import { plan, type Plan } from '../../../protocol/pod-lock/plan/plan.ts';
 import { keyOfName } from '../../cache/store.ts';
 import type { NamespacedPod } from '../../events/report.ts';
 import { applyStep, applyWrite } from './apply.ts';
+import { ContentionError } from './known-record.ts';
 import type { LockState } from './lock-state.ts';
 
 /** Enough to start a Job on a free lock. A lock that is still busy then gives its worker to others. */
@@ -36,7 +37,7 @@ export async function reconcileLock(
       if (!failed.has(key)) await send();
     } catch (error) {
       failed.add(key);
-      reportFailure(state, error, pod);
+      if (!(error instanceof ContentionError)) reportFailure(state, error, pod);
     }
   };
   const replan = (): Plan => plan(state.facts(startedAt));

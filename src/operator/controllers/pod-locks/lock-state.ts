@@ -1,5 +1,10 @@
 import { podOfEntry, type EntryPod } from '../../../protocol/pod-lock/entry.ts';
-import { jobKey, type Admission, type Facts } from '../../../protocol/pod-lock/plan/facts.ts';
+import {
+  jobKey,
+  type Admission,
+  type Facts,
+  type TimeoutCause,
+} from '../../../protocol/pod-lock/plan/facts.ts';
 import type { DeathDetector } from '../../../session/death-detector.ts';
 import type { NamespacedName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
@@ -29,6 +34,7 @@ export class LockState {
   readonly admissions = new Map<string, Admission>();
   readonly queuedAt = new Map<string, number>();
   readonly delayed = new Set<string>();
+  readonly failedTimeouts = new Map<string, TimeoutCause>();
 
   /** @param requeue - called when a process in the lock has died */
   constructor(deps: ReconcilerDeps, lock: NamespacedName, requeue: () => void) {
@@ -73,6 +79,7 @@ export class LockState {
       admissions: this.admissions,
       queuedAt: this.queuedAt,
       delayed: this.delayed,
+      failedTimeouts: this.failedTimeouts,
       jobs: this.jobs.readings,
       sessionOf: (pod) => sessions.unusedOf(pod),
       isInOtherLock: ({ uid }) =>
@@ -84,7 +91,7 @@ export class LockState {
   /** Forgets the Pods and Jobs that no longer use the lock. */
   prune(): void {
     const { lockingPods, waiting } = this.deps;
-    for (const byUid of [this.admissions, this.queuedAt, this.delayed]) {
+    for (const byUid of [this.admissions, this.queuedAt, this.delayed, this.failedTimeouts]) {
       for (const uid of byUid.keys()) if (!lockingPods.get(uid)?.isGated) byUid.delete(uid);
     }
     const unused = new Set(this.jobs.readings.keys());

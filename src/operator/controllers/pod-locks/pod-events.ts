@@ -12,15 +12,17 @@ import {
   type WaitingPod,
 } from '../../../protocol/pod-lock/locking-pod.ts';
 import { obstacleOf } from '../../../protocol/pod-lock/plan/admission.ts';
+import type { Obstacle } from '../../../protocol/pod-lock/plan/facts.ts';
 import { hasJobOptions } from '../../../protocol/pod-lock/request.ts';
 import type { PodLockState } from '../../../protocol/pod-lock/states.ts';
 import { pause } from '../../../util/clock.ts';
 import { podLockOverview } from '../../cache/pod-lock-overview.ts';
 import { keyOfName } from '../../cache/store.ts';
 import { isWatched, type Context } from '../../context.ts';
+import type { Report } from '../../events/report.ts';
 import type { LockAccess } from './lock-access.ts';
 import type { LockState } from './lock-state.ts';
-import { holdersText, lockText } from './wait-text.ts';
+import { blockerText, holdersText, lockText } from './wait-text.ts';
 
 const SCAN_INTERVAL_MS = 2_000;
 /** Limits the Events to 30 per second, given `SCAN_INTERVAL_MS`. That is below the rate limit of `EventWriter`. */
@@ -35,7 +37,10 @@ const UPDATED_PODS = 8;
 const UPDATE_MS = 10_000;
 const JOB_LOCKS_DISABLED =
   'the operator ignores leasehold.dev/scope and leasehold.dev/max-wait, so each Pod queues by itself and without a limit. To fix: set the chart value operator.jobLocks to true';
-const JOB_INACTIVE = 'the Pod does not start, because its Job is suspended, finished or deleted';
+const OBSTACLE_TEXTS: Partial<Record<Obstacle, string>> = {
+  'job-inactive': 'the Pod does not start, because its Job is suspended, finished or deleted',
+  expired: 'the Pod does not start, because its leasehold.dev/max-wait has passed',
+};
 
 interface PodNotice {
   readonly pod: LockingPod;
@@ -44,13 +49,18 @@ interface PodNotice {
   readonly updateMs: number;
 }
 
-/** Writes Events that explain why a Pod waits, for `kubectl describe pod`. Reads only from the cache. */
+interface ObjectNotice extends Pick<PodNotice, 'updateMs'> {
+  readonly uid: string;
+  readonly event: Extract<Report, { type: 'pod-notice' | 'job-notice' }>;
+}
+
+/** Writes Events that explain why a Pod waits, for `kubectl describe` of the Pod and its Job. Reads only from the cache. */
 export class PodEvents {
   readonly #context: Context;
   readonly #access: LockAccess;
   readonly #states: ReadonlyMap<string, LockState>;
   readonly #confirmation = new Confirmation();
-  /** The last written Event, keyed by Pod uid and Event reason. Events that no longer apply are dropped. */
+  /** The last written Event, keyed by its object's uid and its reason. Events that no longer apply are dropped. */
   #written = new Map<string, { readonly message: string; readonly at: number }>();
 
   constructor(context: Context, access: LockAccess, states: ReadonlyMap<string, LockState>) {
@@ -73,14 +83,15 @@ export class PodEvents {
     const previous = this.#written;
     this.#written = new Map();
     let budget = MAX_EVENTS_PER_SCAN;
-    for (const { pod, notice, updateMs } of this.#notices()) {
-      const key = `${pod.uid} ${notice.reason}`;
+    for (const { uid, event, updateMs } of withJobs(this.#notices())) {
+      const { notice } = event;
+      const key = `${uid} ${notice.reason}`;
       if (this.#written.has(key)) continue;
       const last = previous.get(key);
       const interval = last?.message === notice.message ? REFRESH_MS : updateMs;
       if (budget > 0 && (!last || now - last.at >= interval)) {
         budget -= 1;
-        report({ type: 'pod-notice', pod, notice });
+        report(event);
         this.#written.set(key, { message: notice.message, at: now });
       } else if (last) {
         this.#written.set(key, last);
@@ -104,10 +115,11 @@ export class PodEvents {
       const holders = lock.record ? holdersText(lock.record) : '';
       const facts = this.#states.get(keyOfName({ ...lock, name: lock.lease }))?.facts(clock.now());
       for (const [position, pod] of lock.waiting.entries()) {
-        const notice =
-          facts && obstacleOf(facts, pod) === 'job-inactive'
-            ? waiting(`${lockText(pod, lock)}; ${JOB_INACTIVE}`)
-            : this.#whyWaiting(pod, lock, holders);
+        const obstacle = facts && obstacleOf(facts, pod);
+        const why = obstacle && OBSTACLE_TEXTS[obstacle];
+        const notice = why
+          ? waiting(`${lockText(pod, lock)}; ${why}`)
+          : this.#whyWaiting(pod, lock, holders);
         if (notice)
           yield { pod, notice, updateMs: position < UPDATED_PODS ? UPDATE_MS : REFRESH_MS };
       }
@@ -169,8 +181,18 @@ export class PodEvents {
     if (!this.#hasAccess(pod, lock)) return waiting(name);
     const hint = standbyHint(lock, pod);
     return waiting(
-      `${name}, ${holders}${hint === undefined ? '' : `. ${remedyText(hint, commandText)}`}`,
+      `${name}, ${holders}${blockerText(lock.record, pod)}${hint === undefined ? '' : `. ${remedyText(hint, commandText)}`}`,
     );
+  }
+}
+
+/** Repeats each notice for the Pod's Job, which kubectl shows as `Running` even while all its Pods are gated. */
+function* withJobs(notices: Iterable<PodNotice>): Iterable<ObjectNotice> {
+  for (const { pod, notice, updateMs } of notices) {
+    yield { uid: pod.uid, event: { type: 'pod-notice', pod, notice }, updateMs };
+    if (!pod.ownerJob) continue;
+    const job = { ...pod.ownerJob, namespace: pod.namespace };
+    yield { uid: job.uid, event: { type: 'job-notice', job, notice }, updateMs };
   }
 }
 

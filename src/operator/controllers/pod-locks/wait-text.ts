@@ -2,10 +2,12 @@ import type { Entry } from '../../../protocol/entry.ts';
 import { isLockPaused } from '../../../protocol/permits.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
-import type { Timeout, TimeoutCause } from '../../../protocol/pod-lock/plan/draft.ts';
-import { maxWaitMs } from '../../../protocol/pod-lock/plan/max-wait.ts';
+import { maxWaitMs } from '../../../protocol/pod-lock/plan/deadline.ts';
+import type { Timeout } from '../../../protocol/pod-lock/plan/draft.ts';
+import type { TimeoutCause } from '../../../protocol/pod-lock/plan/facts.ts';
 import { jobText, podText } from '../../../protocol/pod-lock/pod-text.ts';
 import { MAX_WAIT_ANNOTATION } from '../../../protocol/pod-lock/request.ts';
+import { blockingWaiter } from '../../../protocol/pod-lock/wait-reason.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
 import { terminatingText } from '../../../protocol/terminating.ts';
 import { spanText } from '../../../util/duration.ts';
@@ -28,25 +30,34 @@ export function holdersText({ holders, resized, lease, isTerminating }: LockReco
       ? 'which was resized to 0 permits'
       : 'which is free, but the operator has not granted it to the next waiter yet';
   }
-  const { namespace = '' } = lease.metadata;
-  const nameOf = (entry: Entry): string => {
-    const pod = podOfEntry(entry);
-    if (!pod) return `session ${entry.session}`;
-    return pod.job
-      ? jobText({ ...pod.job, namespace: pod.namespace }, namespace)
-      : podText(pod, namespace);
-  };
-  const names = [...new Set(holders.map(nameOf))];
+  const names = [...new Set(holders.map((entry) => ownerText(entry, lease)))];
   const others = names.length - MAX_NAMED_HOLDERS;
   return `held by ${names.slice(0, MAX_NAMED_HOLDERS).join(', ')}${others > 0 ? ` and ${String(others)} more` : ''}`;
+}
+
+/** The clause that follows {@link holdersText} if the Pod could share the lock with those holders. Otherwise empty. */
+export function blockerText(record: LockRecord, pod: WaitingPod): string {
+  const waiter = blockingWaiter(record, pod);
+  return waiter
+    ? `; ${ownerText(waiter, record.lease)} is ahead in the queue, and cannot share the lock`
+    : '';
+}
+
+function ownerText(entry: Entry, { metadata: { namespace = '' } }: LockRecord['lease']): string {
+  const pod = podOfEntry(entry);
+  if (!pod) return `session ${entry.session}`;
+  return pod.job
+    ? jobText({ ...pod.job, namespace: pod.namespace }, namespace)
+    : podText(pod, namespace);
 }
 
 /** @param record - undefined if the lock has no Lease, or the Pod's user may not see it */
 export function timeoutText({ pod, cause }: Timeout, record: LockRecord | undefined): string {
   if (cause === 'job-deleted') return `the Job was deleted while it waited for ${lockText(pod)}`;
-  const holders = record ? `, ${holdersText(record)}` : '';
+  const isGranted = record?.holders.some((entry) => podOfEntry(entry)?.uid === pod.uid);
+  const holders = record && !isGranted ? `, ${holdersText(record)}${blockerText(record, pod)}` : '';
   const details: Partial<Record<TimeoutCause, string>> = {
-    operator: `: the operator was absent, too slow or failing; check its log`,
+    operator: `${holders}: the operator was absent, too slow or failing; check its log`,
     rejected: `: admission control rejects the ungating of Pod ${pod.name}; check that Pod's Events`,
     'other-gate': `: Pod ${pod.name} still has the scheduling gate ${pod.otherGates.join(', ')}`,
     'unblocked-late':

@@ -1,9 +1,10 @@
 import { podOfEntry } from '../entry.ts';
 import type { JobName } from '../job.ts';
-import type { LockingPod } from '../locking-pod.ts';
+import { isWaiting, type LockingPod } from '../locking-pod.ts';
 import { waitReason, type WaitReason } from '../wait-reason.ts';
-import { JOB_RECHECK_MS, type Draft, type Obstacle } from './draft.ts';
-import { jobKey, type Facts, type JobReading } from './facts.ts';
+import { isExpired } from './deadline.ts';
+import { JOB_RECHECK_MS, type Draft } from './draft.ts';
+import { jobKey, type Facts, type JobReading, type Obstacle } from './facts.ts';
 
 /** How long a Pod counts as admitted. A busy queue then needs only one dry run for each Pod. */
 const ADMITTED_TTL_MS = 2_000;
@@ -27,6 +28,11 @@ export function obstacleOf(facts: Facts, pod: LockingPod): Obstacle | undefined 
   const job = timedJob(facts, pod);
   const reading = job && facts.jobs.get(jobKey(job));
   if (reading && reading.state !== 'unreadable' && !mayStart(reading)) return 'job-inactive';
+  const hasExpired = reading && isWaiting(pod) && isExpired(facts, pod, reading);
+  return denialOf(facts, pod) ?? (hasExpired ? 'expired' : undefined);
+}
+
+function denialOf(facts: Facts, pod: LockingPod): 'forbidden' | 'rejected' | undefined {
   const verdict = facts.admissions.get(pod.uid)?.verdict;
   if (verdict !== 'forbidden') return verdict === 'rejected' ? verdict : undefined;
   // Only the review that precedes an entry counts, and another operator may have made a newer one.
@@ -36,7 +42,9 @@ export function obstacleOf(facts: Facts, pod: LockingPod): Obstacle | undefined 
 
 /** Like {@link waitReason}, with what only the operator has read. */
 export function whyWaiting(facts: Facts, pod: LockingPod): WaitReason | Obstacle {
-  return obstacleOf(facts, pod) ?? waitReason(pod, facts.record);
+  const obstacle = obstacleOf(facts, pod);
+  // An expiry is the result of a wait, and not its cause.
+  return obstacle && obstacle !== 'expired' ? obstacle : waitReason(pod, facts.record);
 }
 
 /**
@@ -51,6 +59,7 @@ export function admit(draft: Draft, pod: LockingPod): 'admitted' | 'pending' | '
     draft.poll(job, JOB_RECHECK_MS);
     return 'blocked';
   }
+  if (obstacle === 'expired') return 'blocked';
   const last = facts.admissions.get(pod.uid);
   const isChecked = last && draft.isFresh(last, obstacle ? REJECTED_TTL_MS : ADMITTED_TTL_MS);
   if (!isChecked) draft.steps.push({ type: 'admit', pod });

@@ -5,15 +5,7 @@ import type { EntryPod } from '../entry.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import type { LockingPod, WaitingPod } from '../locking-pod.ts';
 import type { PodReleaseReason } from '../release-rules.ts';
-import type { WaitReason } from '../wait-reason.ts';
-import { jobKey, type Facts, type JobReading } from './facts.ts';
-
-/** Why a Pod could not start even on a free lock. */
-export type Obstacle = 'forbidden' | 'rejected' | 'orphaned' | 'job-inactive';
-
-/** What kept a Job from starting. `operator` means that the operator did not act in time. */
-export type TimeoutCause =
-  WaitReason | Obstacle | 'holder-ending' | 'unblocked-late' | 'job-deleted' | 'operator';
+import { jobKey, type Facts, type JobReading, type TimeoutCause } from './facts.ts';
 
 /** A request that does not change the record. The steps of one plan can be sent in any order. */
 export type Step =

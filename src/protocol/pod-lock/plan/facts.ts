@@ -3,6 +3,7 @@ import type { LockRecord } from '../../record.ts';
 import type { Newcomer } from '../enqueue.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import type { LockingPod, WaitingPod } from '../locking-pod.ts';
+import type { WaitReason } from '../wait-reason.ts';
 
 /** All that the plan of one lock depends on. Times are on the operator's monotonic clock, except `wall`. */
 export interface Facts {
@@ -31,6 +32,8 @@ export interface Facts {
   readonly queuedAt: ReadonlyMap<string, number>;
   /** The uids of the Pods that an earlier plan has listed as `delayed`. */
   readonly delayed: ReadonlySet<string>;
+  /** The cause of each timeout whose write has failed, by Pod uid. */
+  readonly failedTimeouts: ReadonlyMap<string, TimeoutCause>;
   /** By `jobKey`. */
   readonly jobs: ReadonlyMap<string, JobReading>;
   /** The session that was created for the Pod's next entry. */
@@ -39,6 +42,13 @@ export interface Facts {
   readonly isInOtherLock: (pod: WaitingPod) => boolean;
   readonly isDeadProcess: (entry: Entry) => boolean;
 }
+
+/** Why a Pod could not start even on a free lock. */
+export type Obstacle = 'forbidden' | 'rejected' | 'orphaned' | 'job-inactive' | 'expired';
+
+/** What kept a Job from starting. `operator` means that the operator did not act in time. */
+export type TimeoutCause =
+  WaitReason | Obstacle | 'holder-ending' | 'unblocked-late' | 'job-deleted' | 'operator';
 
 export interface Arrival extends Omit<Newcomer, 'session'> {
   /** When the operator first saw the Pod. */

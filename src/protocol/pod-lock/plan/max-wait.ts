@@ -1,16 +1,11 @@
-import type { Entry } from '../../entry.ts';
-import { podOfEntry } from '../entry.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import { isWaiting, type LockingPod, type WaitingPod } from '../locking-pod.ts';
 import { mayStart, timedJob, whyWaiting } from './admission.ts';
-import { JOB_RECHECK_MS, type Draft, type Step, type TimeoutCause } from './draft.ts';
-import { jobKey, type Arrival, type Facts, type JobReading } from './facts.ts';
-import { holdEnd } from './hold-end.ts';
+import { hasEndingHolder, isBehindOthers, jobOf } from './blockers.ts';
+import { canTimeOut, deadlineOf, isExpired, MAX_WAIT_MARGIN_MS, maxWaitMs } from './deadline.ts';
+import { JOB_RECHECK_MS, type Draft, type Step } from './draft.ts';
+import { jobKey, type Arrival, type Facts, type TimeoutCause } from './facts.ts';
 
-/** The API server truncates `creationTimestamp` to seconds. */
-const TRUNCATION_MS = 1_000;
-/** This long after its deadline, a Job times out even if its lock is free. */
-export const MAX_WAIT_MARGIN_MS = 30_000;
 /** With these causes, a Job times out at its deadline. All others may end soon, and so get the margin. */
 const BLOCKING: readonly TimeoutCause[] = ['held', 'paused', 'lease-terminating', 'forbidden'];
 /** If one of these causes has used up the margin, the operator is not to blame. */
@@ -31,7 +26,7 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
   }
   const { job, latencyMs = 0 } = reading;
   if (!canTimeOut(job)) return true;
-  if (facts.now + latencyMs < deadlineOf(facts, pod, reading) + MAX_WAIT_MARGIN_MS)
+  if (!isExpired({ ...facts, now: facts.now + latencyMs }, pod, reading))
     draft.steps.push({ type: 'begin-job', pod, job });
   return false;
 }
@@ -39,12 +34,19 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
 /** Must be the last rule: while the others have anything to do, the lock may be about to become free. */
 export function planTimeouts(draft: Draft): void {
   const isSettled = draft.writes.length === 0 && draft.steps.every(keepsLockHeld);
+  const advancing = new Set([
+    ...draft.steps.flatMap((step) => ('pod' in step ? step.pod.uid : [])),
+    ...draft.writes.flatMap((write) => ('added' in write ? write.added.map(({ uid }) => uid) : [])),
+  ]);
+  // A busy lock is never settled, but its pending work cannot help a Pod that is far enough behind.
+  const mustWait = (pod: WaitingPod): boolean =>
+    isSettled || (!advancing.has(pod.uid) && isBehindOthers(draft.facts, pod));
   const planned = new Set<string>();
   for (const arrival of draft.facts.jobLocks ? draft.facts.waiting() : []) {
     const name = timedJob(draft.facts, arrival.pod);
     if (!name || planned.has(jobKey(name))) continue;
     planned.add(jobKey(name));
-    planTimeout(draft, arrival, name, isSettled);
+    planTimeout(draft, arrival, name, mustWait);
   }
 }
 
@@ -57,7 +59,7 @@ function planTimeout(
   draft: Draft,
   { pod, seenAt }: Arrival,
   name: JobName,
-  isSettled: boolean,
+  mustWait: (pod: WaitingPod) => boolean,
 ): void {
   const { facts } = draft;
   const known = facts.jobs.get(jobKey(name));
@@ -78,64 +80,42 @@ function planTimeout(
   if (known?.state === 'suspended' && draft.poll(name, JOB_RECHECK_MS)) return;
   const isOverdue = facts.now >= deadline + MAX_WAIT_MARGIN_MS;
   if (!isOverdue) draft.requeueBy(deadline + MAX_WAIT_MARGIN_MS);
-  if (!isOverdue && !isSettled) return;
-  const cause = causeOf(draft, pod, isOverdue);
+  const decided = facts.failedTimeouts.get(pod.uid);
+  if (!decided && !isOverdue && !mustWait(pod)) return;
+  const cause = decided ?? causeOf(draft, pod, name, isOverdue);
   if (!cause) return;
   if (DELAYING.includes(cause)) draft.delayed.push(pod.uid);
   if (!isOverdue && !BLOCKING.includes(cause)) return;
   const job = draft.read(name)?.job;
   if (job?.state !== 'active') return;
-  const isSkipped = job.onTimeout === 'skip' && job.cronJob !== undefined;
-  draft.steps.push({ type: isSkipped ? 'skip-job' : 'fail-job', pod, job, cause });
+  draft.steps.push({ type: isSkipped(facts, pod, job) ? 'skip-job' : 'fail-job', pod, job, cause });
+}
+
+/** A holder cannot be passed over. So if its Job cannot be deleted, the Job fails, which frees the lock too. */
+function isSkipped(facts: Facts, pod: WaitingPod, job: LockingJob): boolean {
+  if (job.onTimeout !== 'skip' || !job.cronJob) return false;
+  const isHolder = facts.record?.holders.some((entry) => jobOf(facts, entry)?.uid === job.uid);
+  return !isHolder || !facts.failedTimeouts.has(pod.uid);
 }
 
 /** Undefined while reads are pending: no Job may time out behind a holder that only a stale cache still shows. */
-function causeOf(draft: Draft, pod: WaitingPod, isOverdue: boolean): TimeoutCause | undefined {
+function causeOf(
+  draft: Draft,
+  pod: WaitingPod,
+  job: JobName,
+  isOverdue: boolean,
+): TimeoutCause | undefined {
   const { facts } = draft;
   const reason = whyWaiting(facts, pod);
   if (reason === 'other-gate' || reason === 'rejected' || reason === 'forbidden') return reason;
-  const holders = reason === 'held' ? (facts.record?.holders ?? []) : [];
-  const ending = holders.map((entry) => isEnding(draft, entry));
+  const isHeld = reason === 'held' || (reason === 'queueing' && isBehindOthers(facts, pod));
+  const isEnding = isHeld && hasEndingHolder(draft, job);
   if (!isOverdue && !facts.isRecordFresh) {
     draft.steps.push({ type: 'read-record' });
     return undefined;
   }
-  if (ending.includes(undefined)) return undefined;
-  if (ending.includes(true)) return 'holder-ending';
-  if (!isOverdue) return reason;
+  if (isEnding === undefined) return undefined;
+  if (isEnding) return 'holder-ending';
+  if (!isOverdue) return isHeld ? 'held' : reason;
   return facts.delayed.has(pod.uid) ? 'unblocked-late' : 'operator';
-}
-
-/**
- * Whether the holder is being stopped; undefined while its Job is read. The Job shows that before the Pod does, for
- * example when a CronJob replaces a run.
- */
-function isEnding(draft: Draft, entry: Entry): boolean | undefined {
-  const owner = podOfEntry(entry);
-  if (!owner) return false;
-  const pod = draft.facts.pods.get(owner.uid);
-  // An orphaned Pod keeps running, although the Job in its entry is gone.
-  const job = pod ? pod.ownerJob : owner.job;
-  const state = job ? draft.read({ ...job, namespace: owner.namespace })?.state : 'active';
-  if (!state) return undefined;
-  if (holdEnd(draft.facts, entry)) return false;
-  return pod?.deletionDeadline !== undefined || (state !== 'active' && state !== 'unreadable');
-}
-
-function canTimeOut({ state, hasBegun, onTimeout }: LockingJob): boolean {
-  return state !== 'finishing' && !hasBegun && onTimeout !== undefined;
-}
-
-/** When `max-wait` ends. The operator's wall clock may be wrong, so it counts only until the Job has been read. */
-function deadlineOf(
-  { now, wall }: Facts,
-  pod: WaitingPod,
-  reading: JobReading | undefined,
-): number {
-  const offset = reading?.serverTime === undefined ? now - wall : reading.at - reading.serverTime;
-  return pod.createdAt + TRUNCATION_MS + maxWaitMs(pod) + offset;
-}
-
-export function maxWaitMs({ request }: WaitingPod): number {
-  return (request.maxWaitSeconds ?? Infinity) * 1_000;
 }

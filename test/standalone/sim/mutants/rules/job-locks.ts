@@ -130,7 +130,7 @@ export const jobLocks: Rules = {
   'job-skipped-behind-ending-holder': {
     rule: 'no holder is being stopped',
     without: 'A CronJob with Replace stops the old run and skips the new one.',
-    file: `${PROTOCOL}/plan/max-wait.ts`,
+    file: `${PROTOCOL}/plan/blockers.ts`,
     find: 'ending.includes(true)',
     replace: 'false',
     shownBy: TIMEOUT_TESTS,
