@@ -1,15 +1,41 @@
 # Three teams run their backups at 02:00, each in its own namespace. At most two backups run at the same time.
+# A weekly prune of their storage runs alone.
 #
 #   kubectl apply -f examples/pod-locks/backups.yaml
 #   for team in a b c; do kubectl create job now --from cronjob/backup -n leasehold-team-$team; done
+#   kubectl create job now --from cronjob/prune -n leasehold-backups
 #   kubectl get pods -A -l leasehold.dev/lock=storage --watch
 #   kubectl delete -f examples/pod-locks/backups.yaml
 #
-# This namespace contains only the lock.
+# This namespace contains the lock and the prune.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: leasehold-backups
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: prune
+  namespace: leasehold-backups
+spec:
+  schedule: '0 3 * * 0'
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        metadata:
+          # No permits: the prune waits for all running backups, and later backups wait for it.
+          labels:
+            leasehold.dev/lock: storage
+        spec:
+          schedulingGates: [{ name: leasehold.dev/lock }]
+          automountServiceAccountToken: false
+          restartPolicy: Never
+          containers:
+            - name: prune
+              image: docker.io/library/busybox:1.37
+              command: [sh, -c, 'echo started; sleep 15; echo finished']
 ---
 # A Pod may use a lock in another namespace only if its ServiceAccount may write Leases there.
 apiVersion: rbac.authorization.k8s.io/v1

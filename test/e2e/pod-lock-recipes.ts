@@ -77,8 +77,8 @@ export async function testSkippedRun(world: World, home: World): Promise<void> {
 }
 
 export async function testBackups(world: World): Promise<void> {
-  const prefix = 'leasehold-team-';
-  const teams = ['a', 'b', 'c'].map((team) => prefix + team);
+  const prefix = 'leasehold-';
+  const teams = ['a', 'b', 'c'].map((team) => `${prefix}team-${team}`);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(async () => {
     await world.kubectl('delete', 'namespace', 'leasehold-backups', ...teams, '--wait=false');
@@ -91,7 +91,31 @@ export async function testBackups(world: World): Promise<void> {
   await untilWaitsFor(world, gated[0], running[0]);
   await finish(world, running[0]);
   const later = await untilTurn(world, 'storage', { running: 2, gated: 0 }, prefix);
-  await Promise.all(later.running.map((pod) => finish(world, pod)));
+
+  await world.kubectl('create', 'job', 'now', '--from', 'cronjob/prune', '-n', 'leasehold-backups');
+  await untilTurn(world, 'storage', { running: 2, gated: 1 }, prefix);
+  await world.kubectl('create', 'job', 'last', '--from', 'cronjob/backup', '-n', `${prefix}team-a`);
+  for (const pod of later.running) {
+    await finish(world, pod);
+    const { name, namespace } = pod.metadata;
+    await world.kubectl(
+      'wait',
+      `pod/${name}`,
+      '-n',
+      namespace,
+      '--for=jsonpath={.status.phase}=Succeeded',
+      '--timeout=150s',
+    );
+  }
+  const alone = await untilTurn(world, 'storage', { running: 1, gated: 1 }, prefix);
+  const [prune] = alone.running;
+  expect(prune.metadata.namespace).toBe('leasehold-backups');
+  await untilWaitsFor(world, alone.gated[0], prune);
+  await finish(world, prune);
+  await finish(
+    world,
+    (await untilTurn(world, 'storage', { running: 1, gated: 0 }, prefix)).running[0],
+  );
 }
 
 export async function testSingleton(world: World): Promise<void> {

@@ -51,7 +51,10 @@ afterAll(async () => {
 });
 
 describe.concurrent('Pod locks', () => {
-  test('at most two backups run across three namespaces', inWorld(testBackups));
+  test(
+    'at most two backups run across three namespaces, and a prune runs alone',
+    inWorld(testBackups),
+  );
   test(
     "a Deployment's Pod starts only after its predecessor has shut down",
     inWorld(testSingleton),

@@ -69,6 +69,16 @@ export function stateCell(state: string): Cell {
   return { text: state, colour: COLOURS[state] };
 }
 
+/** A Pod's session never expires, so `held` alone would hide a holder that does no work. */
+function lockStateCell({ state, holders, pods }: LockView): Cell {
+  const problem = pods?.problems.find(({ pod }) =>
+    holders.some(
+      ({ podLock }) => podLock?.name === pod.name && podLock.namespace === pod.namespace,
+    ),
+  );
+  return state === 'held' && problem ? { text: problem.kind, colour: 'yellow' } : stateCell(state);
+}
+
 const namespaceColumn: Column<View> = {
   title: 'NAMESPACE',
   cell: ({ namespace }) => namespace,
@@ -78,7 +88,7 @@ const namespaceColumn: Column<View> = {
 const lockColumns: readonly Column<LockView>[] = [
   { title: 'LOCK', cell: ({ name }) => name, shrinks: true },
   { title: 'HOLDER', cell: holdersText, shrinks: true },
-  { title: 'STATE', cell: ({ state }) => stateCell(state) },
+  { title: 'STATE', cell: lockStateCell },
   { title: 'HELD', cell: ({ holders }) => duration(longestHold(holders)) },
   { title: 'WAITERS', cell: ({ queue, waiting }) => String(waiting ?? queue.length) },
   { title: 'LONGEST', cell: (lock) => duration(lock.longestWaitSeconds), expendable: 1 },

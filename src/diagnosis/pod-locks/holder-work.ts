@@ -10,7 +10,7 @@ import {
   holderDeletion,
   holdingJob,
   notProcessed,
-  passLockOn,
+  removeBrokenHolder,
   replacePod,
   showEvents,
 } from './remedies.ts';
@@ -23,7 +23,7 @@ const CRASH_LOOP_RESTARTS = 3;
 const STABLE_MS = 360_000;
 /** The reasons of a container's state during a normal start. */
 const STARTUP_REASONS = ['', 'ContainerCreating', 'PodInitializing', 'Completed'];
-const READ_LOGS = "check the Pod's Events and logs, or delete the Pod";
+const READ_LOGS = "check the Pod's Events and logs";
 
 /** Says why a holder that is not terminating does no visible work. Undefined if it works, or may be about to. */
 export function idleHolder(holder: Holder, now: number): PodLockProblem | undefined {
@@ -76,11 +76,11 @@ function unscheduled(holder: Holder): PodLockProblem | undefined {
       'holder-unschedulable',
       holder,
       symptom,
-      'check the controller of that scheduling gate, or delete the Pod',
+      'check the controller of that scheduling gate',
     );
   }
   if (unschedulable === undefined) return undefined;
-  const fix = 'add a suitable node, or correct the Pod template and delete the Pod';
+  const fix = 'add a suitable node, or correct the Pod template';
   return deletable('holder-unschedulable', holder, `cannot be scheduled: ${unschedulable}`, fix);
 }
 
@@ -154,7 +154,7 @@ function stoppedContainer(holder: Holder, now: number): PodLockProblem | undefin
   const symptom = `its container ${down.name} has exited, and only ${running.join(', ')} still ${running.length === 1 ? 'runs' : 'run'}`;
   const fix = holder.options.job
     ? 'make the containers that keep running native sidecars, so that the Job can finish'
-    : `if ${down.name} is the main container, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template; otherwise put the main container's name there. Then delete this Pod. If it belongs to a Job, delete the Job instead, so that the work is not repeated`;
+    : `if ${down.name} is the main container, add the annotation "${UNTIL_ANNOTATION}: exited:${down.name}" to the Pod template; otherwise put the main container's name there`;
   return deletable('holder-not-working', holder, symptom, fix);
 }
 
@@ -185,12 +185,11 @@ function deletable(
   symptom: string,
   fix: string,
 ): PodLockProblem {
-  const { pod, options } = holder;
-  const job = holdingJob(options, pod);
-  const text = job ? `${fix}. The Job keeps the lock if you delete only its Pod` : fix;
+  const { pod } = holder;
+  const [removal, ...commands] = removeBrokenHolder(pod);
   return podProblem(kind, pod, {
     cause: `${holdsText(holder)}, but ${symptom}`,
-    remedy: [{ text }, showEvents(pod), passLockOn(options, pod)],
-    isFixedByDeletion: !job,
+    remedy: [{ text: `${fix}. To free the lock, ${removal.text}` }, showEvents(pod), ...commands],
+    isFixedByDeletion: !pod.ownerJob,
   });
 }

@@ -1,7 +1,7 @@
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { JobName } from '../../protocol/pod-lock/job.ts';
-import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
-import type { Command, RemedyStep } from '../problem.ts';
+import { probableCronJob, type LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import type { Command, Remedy, RemedyStep } from '../problem.ts';
 import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
 
 export const CHECK_OPERATOR =
@@ -54,8 +54,39 @@ export function showJobEvents({ namespace, name }: JobName): RemedyStep {
   };
 }
 
-export function passLockOn(holder: EntryPod, pod?: LockingPod): RemedyStep {
-  return { text: 'to free the lock for the next waiter', command: holderDeletion(holder, pod) };
+/** Frees the lock for good. A controller would replace a deleted Pod from the same template, with the same defect. */
+export function removeBrokenHolder(pod: LockingPod): Remedy {
+  const { namespace, ownerJob, workload } = pod;
+  const text = 'to free the lock for the next waiter';
+  if (workload) {
+    const summary = `correct the template of ${workload.kind} ${workload.name}, and then delete the Pod. Otherwise its replacement takes the lock again`;
+    return [{ text: summary }, replacePod(pod)];
+  }
+  if (!ownerJob) return [{ text: 'delete the Pod' }, { text, command: deletion(pod) }];
+  const cronJob = probableCronJob(pod);
+  return [
+    {
+      text: `delete Job ${ownerJob.name}. If you delete only its Pod, the replacement takes the lock again`,
+    },
+    ...(cronJob === undefined ? [] : [suspendCronJob(cronJob, namespace)]),
+    { text, command: jobDeletion({ ...ownerJob, namespace }) },
+  ];
+}
+
+function suspendCronJob(name: string, namespace: string): RemedyStep {
+  return {
+    text: `if the template is wrong, suspend CronJob ${name} until you have corrected it`,
+    command: [
+      'kubectl',
+      'patch',
+      'cronjob',
+      name,
+      '-n',
+      namespace,
+      '-p',
+      '{"spec":{"suspend":true}}',
+    ],
+  };
 }
 
 export function replacePod(pod: ProblemPod): RemedyStep {

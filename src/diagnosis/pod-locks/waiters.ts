@@ -12,6 +12,10 @@ import { notProcessed, replacePod, showEvents } from './remedies.ts';
 
 /** Another controller's gate is reported after this time. Shorter waits for a quota are normal. */
 const OTHER_GATE_MS = 300_000;
+const USE_LOWER_NUMBER =
+  'use the lower number of permits in all Pods and programs that share this lock';
+const TAKE_ALL_PERMITS =
+  'run the work that has no permits in a program that takes all permits of the semaphore, or take the lock by the Pod label on both sides. With a single permit, that work would no longer run alone';
 
 /** Finds the Pods that wait for something other than a holder. */
 export function waiterProblems(lock: PodLockState, now: number): PodLockProblem[] {
@@ -72,15 +76,19 @@ function disagreement(lock: PodLockState): PodLockProblem | undefined {
   const isAligned = canAlignPermits(lock);
   const permits = (of: number | undefined): string =>
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
+  // Pods of different modes take turns by design, such as backups with permits and an exclusive prune.
+  const disagrees = ({ request }: WaitingPod, entry: Entry): boolean =>
+    contradicts(request, entry) &&
+    (!podOfEntry(entry) || (request.mode === entry.mode && !isAligned));
+  const keyOf = (entry: Entry): string =>
+    `${podOfEntry(entry) ? 'pod' : 'process'} ${permits(entry.of)}`;
   // The holders come first. So the report names a waiter that disagrees with the holders, if there is one.
-  for (const entry of new Map(entries.map((one) => [one.of, one])).values()) {
-    const pod = waiting.find(
-      ({ request }) => contradicts(request, entry) && !(isAligned && request.mode === entry.mode),
-    );
+  for (const entry of new Map(entries.map((one) => [keyOf(one), one])).values()) {
+    const pod = waiting.find((one) => disagrees(one, entry));
     if (!pod) continue;
     const other = podOfEntry(entry);
     const owner = other ? podText(other, namespace) : `session ${entry.session}`;
-    const text = 'use the same number of permits in all Pods and programs that share this lock';
+    const text = pod.request.mode === entry.mode ? USE_LOWER_NUMBER : TAKE_ALL_PERMITS;
     return podProblem('permits-disagree', pod, {
       cause: `${podText(pod, namespace)} is configured with ${permits(pod.request.of)} for lock ${name}, but ${owner} with ${permits(entry.of)}, so they cannot hold it together`,
       remedy: [{ text }, replacePod(pod)],

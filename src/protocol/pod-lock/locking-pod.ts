@@ -20,6 +20,8 @@ import {
 export const POD_LOCK_FIELD_MANAGER = 'leasehold-pod-locks';
 
 const DEFAULT_GRACE_SECONDS = 30;
+/** Distinguishes the scheduled time in a Job's name from other numbers, such as a date. */
+const MAX_RUN_AGE_MS = 30 * 86_400_000;
 
 /** The fields of a Pod that matter for Pod locks. Times are in milliseconds since the epoch, by the API server's clock. */
 export interface LockingPod extends PodLifecycle, PodHealth {
@@ -151,6 +153,12 @@ export function lacksFinalizer({
   // The API server rejects new finalizers on a terminating Pod.
   if (deletionDeadline !== undefined) return false;
   return graceSeconds === 0 && !finalizers.includes(LOCK_FINALIZER);
+}
+
+/** A Pod does not name its CronJob. But a scheduled Job is named after the CronJob and the minute since the epoch. */
+export function probableCronJob({ ownerJob, createdAt }: LockingPod): string | undefined {
+  const [, name, minute] = /^(.+)-(\d+)$/.exec(ownerJob?.name ?? '') ?? [];
+  return Math.abs(createdAt - Number(minute) * 60_000) < MAX_RUN_AGE_MS ? name : undefined;
 }
 
 /** Sorts Pods by creation. `creationTimestamp` has only seconds, so the resourceVersion breaks ties. */

@@ -35,9 +35,9 @@ function podPath(name = ''): string {
   return `/api/v1/namespaces/${guarded.namespace}/pods/${name}`;
 }
 
-async function createGatedPod(name: string, lock: string): Promise<void> {
+async function createGatedPod(name: string, lock: string, annotations = {}): Promise<void> {
   await guarded.cluster.expect('POST', podPath(), {
-    metadata: { name, labels: { 'leasehold.dev/lock': lock } },
+    metadata: { name, labels: { 'leasehold.dev/lock': lock }, annotations },
     spec: {
       serviceAccountName: 'app',
       schedulingGates: [{ name: 'leasehold.dev/lock' }],
@@ -123,6 +123,21 @@ describe("the operator, with the chart's permissions", () => {
       await leasehold.close();
     },
   );
+
+  test('lets a Pod without permits hold alone, between Pods that share permits', async () => {
+    const holders = async () =>
+      recordIn(await guarded.read('storage'))?.holders.map((entry) => podOfEntry(entry)?.name);
+    // The last number differs, so the operator also aligns the permits while the prune is in the record.
+    for (const [name, permits] of [['a', '2'], ['prune'], ['b', '2'], ['c', '3']] as const)
+      await createGatedPod(name, 'storage', { 'leasehold.dev/permits': permits });
+    expect(await untilQueued('storage', 3)).toEqual(['prune', 'b', 'c']);
+    for (const turn of [['a'], ['prune'], ['b', 'c']]) {
+      await Promise.all(turn.map(untilUngated));
+      expect(await holders()).toEqual(turn);
+      for (const name of turn) await guarded.cluster.expect('DELETE', podPath(name));
+    }
+    expect(program.output).not.toMatch(/leasehold-guard|PermitsDisagree/);
+  });
 
   test('keeps a Pod gated while the lock is paused, and leaves no Lease after it is resumed', async () => {
     const { namespace, cluster } = guarded;

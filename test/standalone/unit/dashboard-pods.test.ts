@@ -148,8 +148,10 @@ describe("Pod locks in the dashboard's problem list", () => {
     'holder-missing': ['Pod missing', held()],
     'permits-disagree': [
       'disagreement',
-      held({ mode: 'permit', weight: 1, of: 3 }),
-      pod('holder', RUNNING),
+      [
+        lock('database', { 'holder/0b-1': entry('app-0b', { mode: 'permit', weight: 1, of: 3 }) }),
+        session('app-0b'),
+      ],
       pod('a'),
     ],
     'waits-for-itself': [

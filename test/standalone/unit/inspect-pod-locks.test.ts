@@ -264,7 +264,9 @@ describe('doctor', () => {
     ],
     'holder-missing': [snapshotOf(record(holder, []), []), 'kubectl get pods -A'],
     'permits-disagree': [
-      heldBy({}, [gated('next', { metadata: permits('2') })]),
+      heldBy({}, [gated('next', { metadata: permits('2') })], {
+        'queue/p-1': entry('p-0', { seen: 1 }),
+      }),
       'kubectl delete pod next -n ns',
     ],
     'waits-for-itself': [

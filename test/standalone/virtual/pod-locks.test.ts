@@ -162,14 +162,17 @@ describe('Pods that take a lock by their label', () => {
     expect(noticesAbout(operator, 'job')).toEqual([expect.stringMatching(/^RunningWithoutLock/)]);
   });
 
-  test('stay gated with a warning if they state permits, and the holder does not', async () => {
-    await world.gated('old');
-    await world.gated('new', { permits: '3' });
-    await world.time.advance(3_000);
-    expect(world.ungated()).toEqual(['old']);
-    expect(noticesAbout(operator, 'new')[0]).toMatch(/^PermitsDisagree: .*3 permits.*no permits/);
-    await finish('old');
-    expect(world.ungated()).toEqual(['new']);
+  test('run alone without permits, between Pods that share permits, and get no warning', async () => {
+    for (const name of ['a', 'prune', 'b', 'c'])
+      await world.gated(name, name === 'prune' ? {} : { permits: '2' });
+    for (const holder of ['a', 'prune']) {
+      await world.time.advance(60_000);
+      expect(world.ungated()).toEqual([holder]);
+      await finish(holder);
+    }
+    expect(world.ungated()).toEqual(['b', 'c']);
+    const notices = ['prune', 'b', 'c'].flatMap((name) => noticesAbout(operator, name));
+    expect(new Set(notices.map((text) => text.split(':')[0]))).toEqual(new Set(['WaitingForLock']));
   });
 });
 

@@ -59,7 +59,6 @@ test.each<[PodLockProblemKind, Record<string, string>, object]>([
   ['not-gated', {}, NO_GATE],
   ['lock-lost', { fence: '65536' }, NO_GATE],
   ['invalid-request', { permits: 'two' }, {}],
-  ['permits-disagree', { permits: '2' }, {}],
   ['other-gate', {}, { schedulingGates: [GATE, { name: 'example.com/last' }] }],
 ])('%s ends when the Pod is replaced from a corrected template', async (kind, options, spec) => {
   await world.gated('holder');
@@ -358,6 +357,7 @@ test('no Event names a holder to a Pod without access to the lock', async () => 
     path.endsWith('/subjectaccessreviews') ? Promise.resolve(denied as never) : send(),
   );
   await world.gated('secret');
+  void world.process('secret-program', '').leasehold.lock('database').acquire();
   await createElsewhere('stranger', {
     'leasehold.dev/lock-namespace': 'default',
     'leasehold.dev/permits': '2',
