@@ -83,6 +83,14 @@ export class Snapshot {
     for (const one of facts) yield this.view(one);
   }
 
+  /** Adds the Pods that the list has missed, for example because the user may not list their namespace. */
+  withPods(more: PodList['pods']): Snapshot {
+    const { podLocks } = this;
+    const pods = [...this.#podList.pods, ...more.filter(({ uid }) => !podLocks.find(uid))];
+    const leases = this.facts.slice(0, this.facts.length - podLocks.withoutLease.length);
+    return new Snapshot(leases, this.at, { ...this.#podList, pods });
+  }
+
   /** Splits the snapshot. Returns each namespace that has a Lease, or a Pod that requests a lock. */
   byNamespace(): Map<string, Snapshot> {
     const leases = Map.groupBy(this.facts, ({ namespace }) => namespace);

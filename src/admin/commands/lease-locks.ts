@@ -5,7 +5,7 @@ import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import type { Facts } from '../../inspect/facts.ts';
-import { findNamed, isNamed, similarNames } from '../../inspect/find.ts';
+import { findNamed, isNamed } from '../../inspect/find.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
 import { hasPodEntry } from '../../inspect/pod-locks.ts';
@@ -26,6 +26,7 @@ import {
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import {
+  nameHint,
   suggestOtherLocations,
   warnIfNamespaceMissing,
   suggestSimilarNames,
@@ -79,15 +80,8 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
       if (facts) {
         return { snapshot, facts, events: () => eventsOf(transport, namespace, facts.lease) };
       }
-      const names = similarNames(snapshot.withoutInternalLocks(snapshot.facts), name).map(
-        printable,
-      );
-      const hint =
-        names.length === 0
-          ? 'a lock that nobody holds has no Lease'
-          : `did you mean ${names.join(', ')}?`;
       printMessage(
-        `no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`,
+        `no lock, election or session ${printable(name)} in namespace ${namespace}; ${nameHint(snapshot, name)}`,
       );
       if (snapshot.facts.length === 0) await warnIfNamespaceMissing(cluster, namespace);
       await suggestOtherLocations(['describe', name], cluster, flags, snapshot.facts);

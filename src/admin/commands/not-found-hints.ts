@@ -5,6 +5,7 @@ import { ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { similarNames } from '../../inspect/find.ts';
 import { listLeases } from '../../inspect/list.ts';
+import { parseObjectRef, workloadsNamed } from '../../inspect/object-ref.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import { isNamespaceMissing } from '../../inspect/surroundings.ts';
 import { collectionPath } from '../../kube/lease/lease-list.ts';
@@ -45,6 +46,20 @@ export async function suggestSimilarNames(
     name,
   );
   if (names.length > 0) printMessage(`did you mean ${names.map(printable).join(', ')}?`);
+}
+
+/** Says why `describe` may have found nothing of this name. */
+export function nameHint(snapshot: Snapshot, name: string): string {
+  const workloads = workloadsNamed(snapshot, name);
+  const names =
+    workloads.length > 0
+      ? workloads
+      : similarNames(snapshot.withoutInternalLocks(snapshot.facts), name);
+  if (names.length > 0) return `did you mean ${names.map(printable).join(', ')}?`;
+  const unused = 'if it is a lock, it is free, and so has no Lease';
+  return parseObjectRef(name)
+    ? `${unused}. TYPE/NAME works only for lease, pod, job and cronjob`
+    : `${unused}. For a workload, use pod/NAME, job/NAME or cronjob/NAME`;
 }
 
 /**

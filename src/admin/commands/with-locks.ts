@@ -60,7 +60,7 @@ export interface LockListing {
   end(): number;
 }
 
-interface FoundLock {
+export interface FoundLock {
   readonly snapshot: Snapshot;
   readonly facts: Facts;
   /** Reads the Kubernetes Events of the lock, oldest first. Returns undefined if they cannot be read. */

@@ -13,9 +13,13 @@ export type Advice = string | { readonly command: string };
 export function advice(view: View, problems: readonly Problem[], now: number): Advice[] {
   return [
     ...(view.kind === 'Lock' && view.pods ? podProblemAdvice(view.pods) : []),
-    ...problems.slice(0, MAX_POD_PROBLEMS).flatMap((problem) => problemAdvice(problem, now)),
+    ...problemsAdvice(problems, now),
     ...hints(view),
   ];
+}
+
+export function problemsAdvice(problems: readonly Problem[], now: number): Advice[] {
+  return problems.slice(0, MAX_POD_PROBLEMS).flatMap((problem) => problemAdvice(problem, now));
 }
 
 function problemAdvice(problem: Problem, now: number): Advice[] {

@@ -13,7 +13,7 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import { advice, MAX_POD_PROBLEMS } from './advice.ts';
+import { advice, MAX_POD_PROBLEMS, type Advice } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
 import { counted, isGroup, metadataText, modeText } from '../../cli-runtime/output/mode-text.ts';
@@ -82,7 +82,13 @@ export function* description(
       break;
   }
   yield* eventLines(context, width);
-  const todo = advice(view, context.problems, context.at);
+  yield* adviceLines(advice(view, context.problems, context.at), width);
+}
+
+export function* adviceLines(
+  todo: readonly Advice[],
+  width: number | undefined,
+): Generator<string> {
   if (todo.length === 0) return;
   yield '';
   yield paintStdout('bold', 'What to do');
@@ -454,7 +460,7 @@ function* nameLines(title: string, names: readonly string[]): Generator<string> 
 
 const FIELD_WIDTH = 11;
 
-function* fieldLines(fields: readonly Field[]): Generator<string> {
+export function* fieldLines(fields: readonly Field[]): Generator<string> {
   for (const [name, text] of fields) {
     if (text !== undefined) yield `${paintStdout('dim', name.padEnd(FIELD_WIDTH))} ${text}`;
   }

@@ -59,7 +59,7 @@ export function parseWorkload(kind: WorkloadKind, object: Json): Workload | unde
   const metadata = objectAt(object, 'metadata');
   if (list(metadata.ownerReferences).some(isBuiltInController)) return undefined;
   if (hasFinished(objectAt(object, 'status'))) return undefined;
-  const path = TEMPLATE_PATHS[kind] ?? 'spec.template.';
+  const path = templatePath(kind);
   const spec = objectAtPath(object, `${path}spec`);
   return {
     kind,
@@ -72,6 +72,10 @@ export function parseWorkload(kind: WorkloadKind, object: Json): Workload | unde
     spec,
     gates: list(spec.schedulingGates).map(({ name }) => text(name)),
   };
+}
+
+export function templatePath(kind: WorkloadKind): string {
+  return TEMPLATE_PATHS[kind] ?? 'spec.template.';
 }
 
 export function objectAtPath(object: Json, path: string): Json {

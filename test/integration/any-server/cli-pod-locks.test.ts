@@ -94,3 +94,16 @@ test('doctor reports a holder that has ended while no operator runs', async () =
     { level: 'bad', data: { kind: 'not-processed', lock: 'backups' } },
   ]);
 });
+
+test("describe accepts kubectl's names of a Lease and a Pod", async () => {
+  const { run } = fixture();
+  const operator = await start('a', 'b');
+  expect(unwrapped((await run('describe', 'lease.coordination.k8s.io/backups')).output)).toContain(
+    'Holder Pod a',
+  );
+  expect(unwrapped((await run('describe', 'pod/b')).output)).toMatch(
+    /^Pod b .* Waits for lock backups, as number 1 in the queue Lock backups .* Holder Pod a/,
+  );
+  expect((await run('describe', 'a')).errors).toContain('did you mean pod/a?');
+  await operator.end();
+});

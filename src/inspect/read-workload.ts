@@ -1,0 +1,86 @@
+import { objectAtPath, templatePath } from '../diagnosis/workloads/workload.ts';
+import { collect, type Collection } from '../kube/informer/collection.ts';
+import { isMissing, type Outcome } from '../kube/outcome.ts';
+import { errorOf } from '../kube/status-error.ts';
+import type { Requests } from '../kube/transport/transport.ts';
+import { controllerOf } from '../protocol/pod-lock/job.ts';
+import { lockingPod, type LockingPod } from '../protocol/pod-lock/locking-pod.ts';
+import { parseRequest, type PodLockRequest } from '../protocol/pod-lock/request.ts';
+import { objectAt, text, type Json } from '../util/lenient-json.ts';
+import type { WorkloadRef } from './object-ref.ts';
+
+/** A Pod, Job or CronJob, and what it owns. A deleted one may still have Pods, and hold a lock. */
+export interface WorkloadFacts extends WorkloadRef {
+  readonly namespace: string;
+  readonly isFound: boolean;
+  /** The lock in the label of its Pod template. */
+  readonly request: PodLockRequest | undefined;
+  readonly jobs: ReadonlySet<string>;
+  readonly pods: readonly LockingPod[];
+  /** The errors of the reads that have failed. The other fields are then incomplete. */
+  readonly failures: readonly string[];
+}
+
+/** All reads are optional, because the Leases alone show most of what a Pod holds. */
+export async function readWorkload(
+  requests: Requests,
+  namespace: string,
+  { kind, name }: WorkloadRef,
+): Promise<WorkloadFacts> {
+  const failures: string[] = [];
+  const bodyOf = <Body>(outcome: Outcome<Body>, what: string): Body | undefined => {
+    if (outcome.kind === 'done') return outcome.body;
+    if (!isMissing(outcome)) failures.push(errorOf(outcome, what).message);
+    return undefined;
+  };
+  const list = async <Item>(
+    of: WorkloadRef['kind'],
+    keep: (item: unknown) => Item | undefined,
+  ): Promise<readonly Item[]> =>
+    bodyOf(await collect(requests, collectionOf(of, namespace), keep), `list ${of}s`)?.items ?? [];
+
+  const path = `${collectionOf(kind, namespace).path}/${name}`;
+  const object = bodyOf(
+    await requests.request<Json>({ method: 'GET', path }),
+    `read ${kind} ${name}`,
+  );
+  const request = object && requestOf(kind, namespace, object);
+  const workload = { kind, namespace, name, isFound: object !== undefined, request, failures };
+  if (kind === 'Pod') {
+    const pod = lockingPod(object);
+    return { ...workload, jobs: new Set(), pods: pod ? [pod] : [] };
+  }
+  const jobs = new Set(kind === 'Job' ? [name] : await list('Job', (job) => runOf(name, job)));
+  // No label selects these Pods: a program needs none for its locks, and a Job may have a manual selector.
+  const pods = await list('Pod', (item) => {
+    const owner = controllerOf(objectAt(item, 'metadata'), 'Job');
+    return owner && jobs.has(owner.name) ? lockingPod(item) : undefined;
+  });
+  return { ...workload, jobs, pods };
+}
+
+function collectionOf(kind: WorkloadRef['kind'], namespace: string): Collection {
+  const group = kind === 'Pod' ? '/api/v1' : '/apis/batch/v1';
+  return { path: `${group}/namespaces/${namespace}/${kind.toLowerCase()}s` };
+}
+
+/** The Job's name, if it is a scheduled or manual run of this CronJob. */
+function runOf(cronJob: string, job: unknown): string | undefined {
+  const metadata = objectAt(job, 'metadata');
+  return controllerOf(metadata, 'CronJob')?.name === cronJob ? text(metadata.name) : undefined;
+}
+
+function requestOf(
+  kind: WorkloadRef['kind'],
+  namespace: string,
+  object: Json,
+): PodLockRequest | undefined {
+  const at = (path: string): Json => objectAtPath(object, templatePath(kind) + path);
+  const request = parseRequest(
+    namespace,
+    at('metadata.labels'),
+    at('metadata.annotations'),
+    at('spec'),
+  );
+  return request && 'name' in request ? request : undefined;
+}
