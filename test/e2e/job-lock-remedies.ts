@@ -4,7 +4,7 @@ import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
 import type { Finding } from '../../src/admin/doctor/finding.ts';
 import { createJob, untilAttempt, whileTerminating } from './locking-jobs.ts';
-import { fail, finish, untilTurn } from './locking-pods.ts';
+import { fail, finish, lockingTemplate, untilTurn } from './locking-pods.ts';
 import { leasehold } from './node-failures/scenario.ts';
 import { runSuggested } from './pod-lock-mistakes.ts';
 
@@ -54,4 +54,26 @@ export async function testHolderWithFinalizer(world: World): Promise<void> {
     await fail(world, first);
     await finish(world, await untilAttempt(world, 2));
   });
+}
+
+export async function testBrokenCronJob(world: World): Promise<void> {
+  const containers = [{ name: 'main', image: 'leasehold.test/missing', imagePullPolicy: 'Never' }];
+  const jobTemplate = { spec: { template: await lockingTemplate(world, 'work', { containers }) } };
+  await world.create('/apis/batch/v1', 'cronjobs', {
+    metadata: { name: 'broken' },
+    spec: { schedule: '* * * * *', concurrencyPolicy: 'Forbid', jobTemplate },
+  });
+  await eventually('a warning on the Job', async () =>
+    (await world.kubectl('describe', 'jobs')).includes('HolderNotReady'),
+  );
+  await createJob(world, 'waiter');
+  const remedy = await untilRemedy(world, 'holder-not-ready');
+  for (const verb of ['patch', 'delete']) await runSuggested(world, remedy, verb);
+  await finish(world, await untilAttempt(world, 1));
+  await eventually('a free lock', async () =>
+    /Holds +no lock\nWaits for +no lock/.test(await leasehold(world, 'describe', 'cronjob/broken')),
+  );
+  expect(await world.kubectl('get', 'cronjob/broken', '-o', 'jsonpath={.spec.suspend}')).toBe(
+    'true',
+  );
 }

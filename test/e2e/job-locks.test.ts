@@ -5,7 +5,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { helm, killOperator } from '../../harness/pods/operator.ts';
 import { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
-import { testHolderWithFinalizer, testQuotaDeadlock } from './job-lock-remedies.ts';
+import {
+  testBrokenCronJob,
+  testHolderWithFinalizer,
+  testQuotaDeadlock,
+} from './job-lock-remedies.ts';
+import { testGivingWay, testNewestJob } from './job-queue-recipes.ts';
 import {
   createJob,
   expectAfter,
@@ -76,6 +81,18 @@ describe.concurrent('Job locks', () => {
   test(
     'the advised deletion frees the lock of a Job that a finalizer keeps',
     guarded(testHolderWithFinalizer),
+  );
+  test(
+    "doctor's remedy keeps a CronJob without its image out of the lock",
+    guarded(testBrokenCronJob),
+  );
+  test(
+    'kubectl replace --force runs only the newest Job, without an overlap',
+    guarded(testNewestJob),
+  );
+  test(
+    'a Job that is suspended and resumed lets the other waiters go first',
+    guarded(testGivingWay),
   );
   test(
     'two CronJobs and a manual run take turns, and a waiting Pod names the holder',
