@@ -1,6 +1,9 @@
 import { durationText } from '../util/text.ts';
 import type { Problem } from './problem.ts';
 
+/** For this long, a leader that was replaced without resigning is reported. */
+const TAKEOVER_SECONDS = 600;
+
 interface ObservedElection {
   readonly namespace: string;
   readonly name: string;
@@ -8,6 +11,11 @@ interface ObservedElection {
   readonly state: 'led' | 'free' | 'overdue';
   readonly leader: string | null;
   readonly renewedAgoSeconds: number | null;
+  readonly last: {
+    readonly leader: string;
+    readonly reason: string;
+    readonly endedAgoSeconds: number;
+  } | null;
 }
 
 export function diagnoseElection(election: ObservedElection): Problem<'no-leader'>[] {
@@ -28,6 +36,24 @@ export function diagnoseElection(election: ObservedElection): Problem<'no-leader
           command: ['kubectl', 'delete', 'lease', lease, '-n', namespace],
         },
       ],
+    },
+  ];
+}
+
+/** Separate from {@link diagnoseElection}, because the election is not stuck. Only its former leader may still act. */
+export function diagnoseTakeover({
+  state,
+  leader,
+  last,
+}: ObservedElection): Problem<'taken-over'>[] {
+  if (state !== 'led' || last?.reason !== 'silent' || last.endedAgoSeconds > TAKEOVER_SECONDS)
+    return [];
+  return [
+    {
+      kind: 'taken-over',
+      severity: 'warning',
+      cause: `${leader ?? 'another candidate'} leads. ${last.leader} stopped renewing`,
+      remedy: [{ text: `if ${last.leader} still acts as the leader, restart it` }],
     },
   ];
 }

@@ -75,3 +75,20 @@ function failedSince({ plan, last, earlier, pausing }: Job): number | undefined 
   const again = first.tick === last.tick && nextTry({ run: undefined, last, pausing }, plan);
   return again ? again.until : (first.ended ?? first.began);
 }
+
+/** Counts the scheduled times since the job was paused, up to `max`. */
+export function skippedTicks({ plan, pausing }: Job, at: number, max: number): number {
+  if (!plan || pausing?.since === undefined) return 0;
+  if (plan.every !== undefined) {
+    const skipped = Math.floor(at / plan.every) - Math.floor(pausing.since / plan.every);
+    return Math.min(max, skipped);
+  }
+  const ticks = ticksOf(plan);
+  let count = 0;
+  let tick = ticks.next(pausing.since);
+  while (tick !== undefined && tick <= at && count < max) {
+    count += 1;
+    tick = ticks.next(tick);
+  }
+  return count;
+}

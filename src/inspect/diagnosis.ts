@@ -6,6 +6,7 @@ import type { LockProblem } from '../diagnosis/locks/lock-problem.ts';
 import { diagnoseLock } from '../diagnosis/locks/problems.ts';
 import type { Problem } from '../diagnosis/problem.ts';
 import { diagnoseSession } from '../diagnosis/sessions.ts';
+import { diagnoseState } from '../diagnosis/states.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import { deadlocksIn } from './deadlocks.ts';
@@ -77,6 +78,7 @@ export class Diagnosis {
       case 'server':
         return diagnoseLockServer(snapshot.view(facts));
       case 'state':
+        return diagnoseState(facts);
       case 'other':
         return [];
     }

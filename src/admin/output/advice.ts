@@ -48,11 +48,6 @@ function hints(view: View): Advice[] {
       { command: cmd`leasehold ls --server ${name} -n ${namespace}` },
     ];
   }
-  if (view.kind === 'State' && view.says === 'broken') {
-    return [
-      'A process gave up or died while waiting at the barrier. Once all other participants have noticed, one of them must call reset().',
-    ];
-  }
   return [];
 }
 

@@ -1,3 +1,5 @@
+import { diagnoseTakeover } from '../../diagnosis/elections.ts';
+import { skippedTicks } from '../../diagnosis/job-timing.ts';
 import { diagnoseJob, type ScheduleProblem } from '../../diagnosis/jobs.ts';
 import { diagnoseLockServer, type LockServerProblem } from '../../diagnosis/lock-servers.ts';
 import {
@@ -7,7 +9,6 @@ import {
   type Problem as Diagnosed,
 } from '../../diagnosis/problem.ts';
 import { Diagnosis, type Deadlock } from '../../inspect/diagnosis.ts';
-import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
@@ -39,8 +40,6 @@ import type { PodContext } from './pod-context.ts';
 import { podProblems } from './pod-problems.ts';
 import { isTerraform, terraformProblem } from './terraform.ts';
 
-/** How long the dashboard shows the warning that a leader stopped renewing and was replaced. */
-const SHOW_TAKEOVER_SECONDS = 600;
 const MAX_SKIPPED = 1_000;
 
 /** Lists the most important problem of each Lease, sorted by severity and then newest first. */
@@ -95,7 +94,10 @@ function problemsOf(facts: Facts, diagnosis: Diagnosis, { damage, pods }: PodCon
       return first(diagnosis.of(facts), () => overdueSession(snapshot.view(facts)));
     case 'election': {
       const view = snapshot.view(facts);
-      return [...first(diagnosis.of(facts), () => withoutLeader(view)), ...replacedLeader(view)];
+      return [
+        ...first(diagnosis.of(facts), () => withoutLeader(view)),
+        ...first(diagnoseTakeover(view), (problem) => takenOver(view, problem)),
+      ];
     }
     case 'schedule':
       return first(diagnoseJob(facts, at), (problem) => jobProblem(problem, facts, snapshot));
@@ -186,20 +188,9 @@ function withoutLeader(view: ElectionView): Presentation {
   };
 }
 
-function replacedLeader(view: ElectionView): Problem[] {
-  const { state, last, leader, since } = view;
-  const isRecent = (last?.endedAgoSeconds ?? Infinity) <= SHOW_TAKEOVER_SECONDS;
-  if (state !== 'led' || last?.reason !== 'silent' || !isRecent) return [];
-  return [
-    {
-      ...baseProblem(view),
-      since: parseTimestamp(since),
-      tone: 'warn',
-      state: 'taken over',
-      sentence: `${leader ?? 'Another candidate'} leads. ${last.leader} stopped renewing.`,
-      remedy: `If ${last.leader} still acts as the leader, restart it.`,
-    },
-  ];
+function takenOver({ since }: ElectionView, { cause }: Diagnosed): Presentation {
+  // The cause starts with the leader's name, which must not be capitalized.
+  return { since: parseTimestamp(since), state: 'taken over', sentence: `${cause}.` };
 }
 
 function jobProblem(
@@ -214,29 +205,13 @@ function jobProblem(
 function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Presentation {
   const by = view.pausedBy === null ? '' : ` by ${view.pausedBy}`;
   const reason = view.pausedReason === null ? '' : `: ‘${view.pausedReason}’`;
-  const skipped = skippedTicks(facts, at);
+  const skipped = skippedTicks(facts, at, MAX_SKIPPED);
   return {
     state: 'paused',
     sentence: `Paused${by}${reason}.`,
     affected: `${skipped === MAX_SKIPPED ? 'over ' : ''}${counted(skipped, 'run')} skipped`,
     action: actionOn('resume', view),
   };
-}
-
-function skippedTicks({ plan, pausing }: ScheduleFacts, at: number): number {
-  if (!plan || pausing?.since === undefined) return 0;
-  if (plan.every !== undefined) {
-    const skipped = Math.floor(at / plan.every) - Math.floor(pausing.since / plan.every);
-    return Math.min(MAX_SKIPPED, skipped);
-  }
-  const ticks = ticksOf(plan);
-  let count = 0;
-  let tick = ticks.next(pausing.since);
-  while (tick !== undefined && tick <= at && count < MAX_SKIPPED) {
-    count += 1;
-    tick = ticks.next(tick);
-  }
-  return count;
 }
 
 function late({ last }: ScheduleView): Presentation {

@@ -1,13 +1,8 @@
+import { diagnoseTerraformLock } from '../../diagnosis/terraform.ts';
 import { stateNameOf, type TerraformLock } from '../../protocol/terraform-lock.ts';
 import type { Facts, OtherFacts } from '../../inspect/facts.ts';
 import { shellWord } from '../../cli-runtime/output/text.ts';
 import { keyOf, type Page, type Row, type Subject, type Problem } from '../shared/messages.ts';
-
-/**
- * A Terraform state lock counts as stale after this long. Terraform runs take minutes, so the run that holds an older
- * lock has probably died.
- */
-const STALE_LOCK_MS = 3_600_000;
 
 type Locked = OtherFacts & { readonly terraform: TerraformLock };
 
@@ -50,19 +45,18 @@ export function terraformPage(facts: Locked): Pick<Page, 'subject' | 'terraform'
 }
 
 export function terraformProblem(facts: Locked, at: number): Problem | undefined {
-  const { who = 'Somebody', operation, since } = facts.terraform;
-  if (since === undefined || at - since < STALE_LOCK_MS) return undefined;
+  const problem = diagnoseTerraformLock(facts.terraform, at);
+  if (!problem) return undefined;
   const subject = subjectOf(facts);
-  const run = operation === undefined ? '' : ` for ${operation}`;
   const command = commandOf(facts.terraform);
   return {
     ...subject,
     id: keyOf(subject),
     tone: 'warn',
     state: 'state locked',
-    since,
+    since: problem.since ?? null,
     affected: '',
-    sentence: `${who} locked this Terraform state${run}. If that run has died, the state stays locked until somebody unlocks it.`,
+    sentence: `${problem.cause}.`,
     remedy: command,
     command,
   };

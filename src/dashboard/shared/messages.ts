@@ -1,4 +1,5 @@
 import type { Advice } from '../../admin/output/advice.ts';
+import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
@@ -256,15 +257,7 @@ export interface ServerLockList {
   readonly problem?: string;
 }
 
-/** The status of a lock server's Pods. */
-export interface ServicePods {
-  /** The desired number of replicas. Null if the Deployment cannot be read. */
-  readonly expected: number | null;
-  /** The most recent container termination that a Pod's status still records. */
-  readonly ended: { readonly pod: string; readonly why: string; readonly at: number | null } | null;
-  /** A Pod that fails to start. */
-  readonly stuck: { readonly pod: string; readonly why: string } | null;
-}
+export type { ServicePods };
 
 /**
  * Additional data for an object's detail page. The data needs extra API requests, so it is not read on every update.

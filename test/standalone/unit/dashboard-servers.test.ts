@@ -3,7 +3,8 @@ import { LockServerQueries } from '../../../src/dashboard/server/lock-server-que
 import { keyOf, type ServicePods } from '../../../src/dashboard/shared/messages.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { servedSubject } from '../../../src/dashboard/server/subjects.ts';
-import { EMPTY_POD_CONTEXT, podsIn, type Pod } from '../../../src/dashboard/server/pod-context.ts';
+import { podsIn, type Pod } from '../../../src/diagnosis/server-pods.ts';
+import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
