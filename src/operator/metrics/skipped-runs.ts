@@ -23,7 +23,7 @@ export class SkippedRuns {
     this.#clock = clock;
   }
 
-  report(report: Extract<Report, { type: `job-${string}` }>): void {
+  report(report: Extract<Report, { type: 'job-began' | 'job-timed-out' }>): void {
     const { namespace, cronJob } = report.job;
     if (!cronJob) return;
     const key = `${namespace}/${cronJob.name}`;

@@ -271,6 +271,15 @@ const RULES: Record<string, Row[]> = {
       ['enqueue a', 'fail-job b: held'],
     ],
     [
+      'ends a wait behind 100 Pods, although permits are about to be granted',
+      {
+        holders: { a: { ...ONE_OF_50, job: {} } },
+        queue: many(8, { ...ONE_OF_50, admission: 'unchecked' }, 'q'),
+        outside: { ...many(92, ONE_OF_50), b: DUE_OF_50 },
+      },
+      [...Object.keys(many(8, {}, 'admit q')), 'fail-job b: held'],
+    ],
+    [
       'waits while the Pod ahead may be passed over',
       { holders: { a: ENDED }, queue: { b: { admission: 'unchecked' }, c: DUE } },
       ['admit b'],

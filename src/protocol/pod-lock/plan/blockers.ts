@@ -1,5 +1,6 @@
 /** Decides whether the holders and waiters ahead of a Pod are about to make room for it. */
 import type { Entry } from '../../entry.ts';
+import { MAX_POD_ENTRIES } from '../enqueue.ts';
 import { podOfEntry } from '../entry.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import type { WaitingPod } from '../locking-pod.ts';
@@ -18,7 +19,7 @@ interface HoldingJob extends JobName {
 }
 
 /** Whether the lock has no room for the Pod, even after all pending releases and grants. */
-export function isBehindOthers(facts: Facts, pod: WaitingPod): boolean {
+export function isBehindOthers(facts: Facts, pod: WaitingPod, olderPods: number): boolean {
   const { record, pods, admissions } = facts;
   if (!record) return false;
   const mayBeGranted = (entry: Entry): boolean => {
@@ -32,6 +33,8 @@ export function isBehindOthers(facts: Facts, pod: WaitingPod): boolean {
   );
   // Any Pod of a Job can begin it.
   if (ahead.some((entry) => jobOf(facts, entry)?.uid === pod.ownerJob?.uid)) return false;
+  // Older Pods may still fail their dry run. So they count only if they alone would fill the record.
+  if (ahead.length > 0 && olderPods >= MAX_POD_ENTRIES) return true;
   return !hasRoomFor(pod.request, ahead, record.resized);
 }
 

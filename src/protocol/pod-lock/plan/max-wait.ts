@@ -1,6 +1,7 @@
+import { MAX_POD_ENTRIES } from '../enqueue.ts';
 import type { JobName, LockingJob } from '../job.ts';
 import { isWaiting, type LockingPod, type WaitingPod } from '../locking-pod.ts';
-import { mayStart, timedJob, whyWaiting } from './admission.ts';
+import { mayStart, obstacleOf, timedJob, whyWaiting } from './admission.ts';
 import { hasEndingHolder, isBehindOthers, jobOf } from './blockers.ts';
 import { canTimeOut, deadlineOf, isExpired, MAX_WAIT_MARGIN_MS, maxWaitMs } from './deadline.ts';
 import { JOB_RECHECK_MS, type Draft, type Step } from './draft.ts';
@@ -10,6 +11,15 @@ import { jobKey, type Arrival, type Facts, type TimeoutCause } from './facts.ts'
 const BLOCKING: readonly TimeoutCause[] = ['held', 'paused', 'lease-terminating', 'forbidden'];
 /** If one of these causes has used up the margin, the operator is not to blame. */
 const DELAYING: readonly TimeoutCause[] = ['other-gate', 'rejected', 'holder-ending'];
+
+/** The oldest gated Pod of a Job with `max-wait`. */
+interface TimedWaiter extends Arrival {
+  readonly name: JobName;
+  /** How many gated Pods without a known obstacle are older, up to `MAX_POD_ENTRIES`. */
+  readonly olderPods: number;
+  /** Whether this plan has a step or write for the Pod. */
+  readonly isAdvancing: boolean;
+}
 
 /**
  * Returns whether the Job of a gated holder lets it start now. A Job's start and its timeout are both a compare-and-swap
@@ -33,20 +43,28 @@ export function planBegin(draft: Draft, pod: LockingPod): boolean {
 
 /** Must be the last rule: while the others have anything to do, the lock may be about to become free. */
 export function planTimeouts(draft: Draft): void {
+  const { facts } = draft;
+  if (!facts.jobLocks) return;
   const isSettled = draft.writes.length === 0 && draft.steps.every(keepsLockHeld);
   const advancing = new Set([
     ...draft.steps.flatMap((step) => ('pod' in step ? step.pod.uid : [])),
     ...draft.writes.flatMap((write) => ('added' in write ? write.added.map(({ uid }) => uid) : [])),
   ]);
-  // A busy lock is never settled, but its pending work cannot help a Pod that is far enough behind.
-  const mustWait = (pod: WaitingPod): boolean =>
-    isSettled || (!advancing.has(pod.uid) && isBehindOthers(draft.facts, pod));
   const planned = new Set<string>();
-  for (const arrival of draft.facts.jobLocks ? draft.facts.waiting() : []) {
-    const name = timedJob(draft.facts, arrival.pod);
-    if (!name || planned.has(jobKey(name))) continue;
-    planned.add(jobKey(name));
-    planTimeout(draft, arrival, name, mustWait);
+  let olderPods = 0;
+  for (const arrival of facts.waiting()) {
+    const { pod } = arrival;
+    const name = timedJob(facts, pod);
+    if (name && !planned.has(jobKey(name))) {
+      planned.add(jobKey(name));
+      planTimeout(
+        draft,
+        { ...arrival, name, olderPods, isAdvancing: advancing.has(pod.uid) },
+        isSettled,
+      );
+    }
+    if (olderPods < MAX_POD_ENTRIES && pod.otherGates.length === 0 && !obstacleOf(facts, pod))
+      olderPods += 1;
   }
 }
 
@@ -55,12 +73,8 @@ function keepsLockHeld({ type }: Step): boolean {
   return type === 'ungate' || type === 'add-finalizer';
 }
 
-function planTimeout(
-  draft: Draft,
-  { pod, seenAt }: Arrival,
-  name: JobName,
-  mustWait: (pod: WaitingPod) => boolean,
-): void {
+function planTimeout(draft: Draft, waiter: TimedWaiter, isSettled: boolean): void {
+  const { pod, seenAt, name, olderPods, isAdvancing } = waiter;
   const { facts } = draft;
   const known = facts.jobs.get(jobKey(name));
   if (known?.state === 'gone' || (known?.job && !canTimeOut(known.job))) return;
@@ -81,8 +95,10 @@ function planTimeout(
   const isOverdue = facts.now >= deadline + MAX_WAIT_MARGIN_MS;
   if (!isOverdue) draft.requeueBy(deadline + MAX_WAIT_MARGIN_MS);
   const decided = facts.failedTimeouts.get(pod.uid);
-  if (!decided && !isOverdue && !mustWait(pod)) return;
-  const cause = decided ?? causeOf(draft, pod, name, isOverdue);
+  // A busy lock is never settled, but its pending work cannot help a Pod that is far enough behind.
+  const mustWait = isSettled || (!isAdvancing && isBehindOthers(facts, pod, olderPods));
+  if (!decided && !isOverdue && !mustWait) return;
+  const cause = decided ?? causeOf(draft, waiter, isOverdue);
   if (!cause) return;
   if (DELAYING.includes(cause)) draft.delayed.push(pod.uid);
   if (!isOverdue && !BLOCKING.includes(cause)) return;
@@ -101,15 +117,15 @@ function isSkipped(facts: Facts, pod: WaitingPod, job: LockingJob): boolean {
 /** Undefined while reads are pending: no Job may time out behind a holder that only a stale cache still shows. */
 function causeOf(
   draft: Draft,
-  pod: WaitingPod,
-  job: JobName,
+  { pod, name, olderPods }: TimedWaiter,
   isOverdue: boolean,
 ): TimeoutCause | undefined {
   const { facts } = draft;
   const reason = whyWaiting(facts, pod);
   if (reason === 'other-gate' || reason === 'rejected' || reason === 'forbidden') return reason;
-  const isHeld = reason === 'held' || (reason === 'queueing' && isBehindOthers(facts, pod));
-  const isEnding = isHeld && hasEndingHolder(draft, job);
+  const isHeld =
+    reason === 'held' || (reason === 'queueing' && isBehindOthers(facts, pod, olderPods));
+  const isEnding = isHeld && hasEndingHolder(draft, name);
   if (!isOverdue && !facts.isRecordFresh) {
     draft.steps.push({ type: 'read-record' });
     return undefined;

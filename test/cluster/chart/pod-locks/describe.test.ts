@@ -44,7 +44,7 @@ beforeAll(async () => {
   const { kubeconfig } = await fixture().pod('app', 'default', [{ ...LIST_LEASES, verbs: ['*'] }]);
   const app = await connect({ kubeconfig, namespace, ttl: LONG_TTL });
   await app.lock('job/shadowed').acquire();
-  await app.election('controller', { ttl: LONG_TTL }).campaign();
+  await app.election('controller', { ttl: LONG_TTL }).acquire();
   elsewhere = await cluster.createNamespace();
   await create('Job', 'shadowed');
   await create('CronJob', 'idle');

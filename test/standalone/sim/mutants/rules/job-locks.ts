@@ -119,6 +119,14 @@ export const jobLocks: Rules = {
     replace: 'false',
     shownBy: TIMEOUT_TESTS,
   },
+  'job-expired-keeps-its-place': {
+    rule: 'once the write of its timeout has failed',
+    without: 'A run that cannot be deleted gets the lock after its max-wait.',
+    file: `${PROTOCOL}/plan/deadline.ts`,
+    find: 'facts.failedTimeouts.has(pod.uid)',
+    replace: 'false',
+    shownBy: TIMEOUT_TESTS,
+  },
   'job-orphan-starts': {
     rule: 'A Pod that has lost its owner is never ungated',
     without: 'A Pod starts long after its max-wait.',
