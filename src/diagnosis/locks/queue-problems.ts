@@ -2,7 +2,7 @@ import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { backoffRemedy } from '../pod-locks/jobs.ts';
-import { holderDeletion, holdingJob } from '../pod-locks/remedies.ts';
+import { holderDeletion, holdingJob, preventRetry } from '../pod-locks/remedies.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
 import { revokeSession, stopProcess } from '../remedies.ts';
@@ -114,6 +114,7 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
             text: `if ${who} should have finished by now, delete ${holdingJob(pod, listedPod) ? 'its Job' : 'that Pod'}`,
             command: holderDeletion(pod, listedPod),
           },
+          ...(listedPod && !pod.job ? preventRetry(listedPod) : []),
         ]
       : [
           {

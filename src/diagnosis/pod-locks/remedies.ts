@@ -40,6 +40,12 @@ export function holderDeletion(holder: EntryPod, pod?: LockingPod): Command {
   return job ? jobDeletion(job) : deletion(holder);
 }
 
+/** The alternative to deleting the Pod of a Job. Empty for other Pods. */
+export function preventRetry({ ownerJob, namespace }: LockingPod): RemedyStep[] {
+  const text = 'its Job may then retry, and take the lock again. To prevent that, delete the Job';
+  return ownerJob ? [{ text, command: jobDeletion({ ...ownerJob, namespace }) }] : [];
+}
+
 export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
   return {
     text: "to see the Pod's Events",

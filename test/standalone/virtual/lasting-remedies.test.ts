@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { listing } from '../../../src/admin/output/listing.ts';
 import type { Command } from '../../../src/diagnosis/problem.ts';
+import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { JobLockWorld, SCOPE } from './job-lock-world.ts';
 import { must } from './world/helpers.ts';
 
@@ -80,6 +81,18 @@ test.each([
     expect(world.entries()).toEqual([]);
   },
 );
+
+test('the advice for a long hold also offers a deletion after which no retry takes the lock', async () => {
+  const broken = new BrokenWorkload('Job', {});
+  await broken.reconcile();
+  await world.gated('next');
+  await world.time.advance(15_000);
+  const snapshot = world.snapshot();
+  const [problem] = new Diagnosis(snapshot).of(must(snapshot.lockNamed('default', 'database')));
+  await broken.run(must(problem?.remedy.at(-1)?.command));
+  await broken.reconcile();
+  expect(world.entries()).toEqual(['next']);
+});
 
 describe('a Pod and a program that disagree about the permits', () => {
   const BACKUP = { permits: '2' };
