@@ -27,9 +27,14 @@ export async function checkNoConflictingSpec(
     if (!(await context.deaths.seemsAlive(entry, signal))) continue;
     const read = await view.read({ signal });
     if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
+    // A lock that became a single permit would run beside the other holders.
+    const remedy =
+      spec.mode === entry.mode
+        ? 'use the same number of permits in all programs (leasehold resize changes it for all)'
+        : 'use the semaphore in all programs, all of its permits for work that must run alone';
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `the name ${name.original} refers to ${describeSpec(spec)} here, but to ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
+      `the name ${name.original} refers to ${describeSpec(spec)} here, but to ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: ${remedy}, and different names for different locks`,
     );
   }
 }

@@ -24,6 +24,16 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
+  it('advises a lock of the same name to take all permits, which then runs alone', async () => {
+    const { time, a, b } = new World();
+    const held = await time.settled(gpu(a).acquire());
+    expect(String(await time.settled(rejection(b.acquire('gpu'))))).toContain('all of its permits');
+    expect(await time.settled(gpu(b).tryAcquire({ permits: 3 }))).toBeUndefined();
+    await time.settled(held.release());
+    await time.settled(gpu(b).acquire({ permits: 3 }));
+    expect(await time.settled(gpu(a).tryAcquire())).toBeUndefined();
+  });
+
   it('releases 50 permits of one process in two writes, and keeps its other permit', async () => {
     const { world, time, a, b } = new World();
     const calls = Array.from({ length: 51 }, () => gpu(a, 51).acquire());
