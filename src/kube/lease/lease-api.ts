@@ -47,7 +47,7 @@ export interface RequestLimits extends Pick<
   | 'isHedge'
   | 'isRetriedByCaller'
   | 'priority'
-  | 'waitsForCaller'
+  | 'waitsWhile'
   | 'hedging'
 > {
   /**
@@ -139,6 +139,7 @@ export function leaseApi(
       requests.request({ deadline, path, ...request, ...limits, ...query });
     const outcome = await permissions.classify(method.toLowerCase(), once, () => get(name, limits));
     if (outcome.kind === 'done') return validateResponse(outcome, name, method === 'DELETE');
+    if (limits.isRetriedByCaller) return outcome;
     // The timeout is about half of the TTL. A longer backoff would block others for longer than a crash does.
     const maxDelay = limits.deadline ?? deadline;
     return (outcome.retryAfter ?? 0) > maxDelay ? { ...outcome, retryAfter: maxDelay } : outcome;

@@ -30,8 +30,11 @@ export interface KubeRequest {
   readonly lane?: Lane;
   /** The default is `finish` for a DELETE, and otherwise `normal`. */
   readonly priority?: Priority;
-  /** Whether the request waits for a connection until `queueSignal` aborts. That wait does not count towards `deadline`. */
-  readonly waitsForCaller?: boolean;
+  /**
+   * If set, the wait for a connection has no limit besides `queueSignal`, and does not count towards `deadline`. The
+   * request is dropped if this returns false when it has its turn.
+   */
+  readonly waitsWhile?: () => boolean;
   /** If set, the client sends the request a second time if it seems lost. */
   readonly hedging?: HedgeOptions;
   /** Whether an earlier request for the same purpose has no response yet. This one then opens a new connection. */
@@ -185,23 +188,23 @@ export class Transport implements Requests {
     deadline: { at: number },
     refusedCredentials: boolean,
   ): Promise<Outcome<T>> {
-    const { method, signal, queueSignal = signal, lane = 'requests', waitsForCaller } = request;
+    const { method, signal, queueSignal = signal, lane = 'requests', waitsWhile } = request;
     const { priority = method === 'DELETE' ? 'finish' : 'normal' } = request;
     const timeout = deadline.at - this.#clock.now();
     if (timeout <= 0 || signal?.aborted) return notSent('the deadline has passed');
     const queued = this.#queues[lane].acquire(
       priority,
-      waitsForCaller ? Infinity : timeout,
+      waitsWhile ? Infinity : timeout,
       queueSignal,
     );
     const release = await queued;
     if (!release) return OVERLOADED;
-    if (waitsForCaller) deadline.at = this.#clock.now() + timeout;
+    if (waitsWhile) deadline.at = this.#clock.now() + timeout;
     const left = deadline.at - this.#clock.now();
     const hasWaited = queued instanceof Promise && lane === 'requests';
     const isTooLate = hasWaited && left <= Math.min(MIN_REMAINING_MS, timeout / 2);
     try {
-      if (isTooLate) return OVERLOADED;
+      if (isTooLate || waitsWhile?.() === false) return OVERLOADED;
       if (left <= 0 || signal?.aborted) return notSent('the deadline has passed');
       return await this.#sendOnce<T>(request, left, refusedCredentials);
     } finally {

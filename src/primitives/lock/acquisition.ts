@@ -81,13 +81,16 @@ export async function acquire(
   }
 }
 
-/** A timeout in the request queue would cost the call its place there, so only the caller ends that wait. */
+/**
+ * Waits in the request queue without a timeout, which would cost the call its place there. The request is dropped if
+ * the session was lost meanwhile, because its entry would block the lock.
+ */
 function createInTurn(
   target: LockTarget,
   attempt: Attempt,
   queueSignal: AbortSignal,
 ): Promise<Grant | CreateFailure> {
-  return create(target, attempt, { queueSignal, waitsForCaller: true });
+  return create(target, attempt, { queueSignal, waitsWhile: () => attempt.session.valid });
 }
 
 /** The session may have expired while the lock was granted, for example during a process pause. */
@@ -262,7 +265,9 @@ class Acquisition {
     // A conflict means that the Lease exists, so the lock is held. Mark the cache as stale, unless the watch has
     // already delivered the Lease.
     if (isConflict(failure)) this.#scheduler.onConflict(changes);
-    else await this.#backOff(failure, 'create');
+    // A request that `createInTurn()` has dropped is no error to report: the attempt is over.
+    else if (failure.kind === 'refused' || !failure.isOverloaded)
+      await this.#backOff(failure, 'create');
   }
 
   async #joinOrStayOut(found: AttemptPosition & { kind: 'absent' }): Promise<Grant | undefined> {

@@ -31,7 +31,7 @@ export interface CreateFailure {
 export async function create(
   target: LockTarget,
   attempt: Attempt,
-  limits: Pick<RequestLimits, 'queueSignal' | 'waitsForCaller'>,
+  limits: Pick<RequestLimits, 'queueSignal' | 'waitsWhile'>,
 ): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
   const { api, deps } = context;

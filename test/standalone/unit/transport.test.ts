@@ -32,6 +32,27 @@ it('does not send a request that has spent most of its timeout waiting for a fre
   expect(responses).toHaveLength(MAX_SOCKETS.requests);
 });
 
+it('a request with waitsWhile outlasts its timeout in the queue, and is sent only if it is still wanted', async () => {
+  const paths: string[] = [];
+  let now = 0;
+  const server = createServer(({ url = '' }, response) => {
+    paths.push(url.replace(/\?.*/, ''));
+    now = 60_000;
+    response.writeHead(201).end('{}');
+  });
+  const transport = transportTo(await listen(server), {}, { ...FROZEN_CLOCK, now: () => now });
+  const post = (path: string, waitsWhile = () => true) =>
+    transport.request({ method: 'POST', path, body: {}, waitsWhile });
+  const early = Array.from({ length: MAX_SOCKETS.requests }, () => post('/early'));
+  const [wanted, dropped] = await Promise.all([
+    post('/wanted'),
+    post('/dropped', () => now === 0),
+    ...early,
+  ]);
+  expect([wanted, dropped]).toMatchObject([{ kind: 'done' }, { kind: 'unknown', sent: false }]);
+  expect(new Set(paths)).toEqual(new Set(['/early', '/wanted']));
+});
+
 it('an abort ends the wait for credentials, and the request counts as unsent', async () => {
   // The credentials never arrive, as with an exec plugin that waits for user input.
   const authorization = () => new Promise<never>(() => undefined);
