@@ -20,7 +20,7 @@ const DEPOSIT: Plan = { steps: [{ kind: 'update', ms: 0 }] };
 /** A loop's next try outlasts the branches that the failed try has left running. */
 const RETRY: Plan = { steps: [...DEPOSIT.steps, { kind: 'update', ms: 35_000 }] };
 
-export interface Handle extends Pick<Protection, 'fence' | 'signal'> {
+interface Handle extends Pick<Protection, 'fence' | 'signal'> {
   readonly toReadLock?: () => Promise<Held>;
 }
 

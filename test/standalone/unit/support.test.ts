@@ -18,7 +18,7 @@ describe('the end-of-life check of Node and Debian', () => {
     const { status, stderr } = check('2099-01-01', 'true');
     expect(status).toBe(1);
     expect(stderr).toMatch(
-      /^Node \d+ is supported until \d{4}-\d\d-\d\d\. Replace it in Dockerfile, examples\/Dockerfile, package\.json/m,
+      /^Node \d+ is supported until \d{4}-\d\d-\d\d\. Replace it in Dockerfile, examples\/Dockerfile, examples\/controller\/Dockerfile, package\.json/m,
     );
   });
 

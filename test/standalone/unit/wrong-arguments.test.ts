@@ -81,6 +81,7 @@ const LOCK = {
   ...HOLDING,
   requestRelease: ['warns'],
   acquireWhileHolding: 'internal',
+  tryWhileHolding: 'internal',
   outerHold: 'internal',
 } as const;
 const FACTORIES = {
@@ -143,6 +144,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     barrier: ['throws', 'a', { parties: 1 }],
     close: ['warns'],
     serve: 'internal',
+    closeBy: 'internal',
     isUsingLeases: 'internal',
   },
   server: { ...FACTORIES, reach: 'internal', query: 'internal' },

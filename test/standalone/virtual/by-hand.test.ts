@@ -29,7 +29,7 @@ describe('after manual edits and restores', () => {
     const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
     await time.advance(5_000);
     // The response arrives before the CREATE counts as lost.
-    world.injectOnce(on('b', 'create', 'x'), { kind: 'slow', there: 1, back: 1_500 });
+    world.injectOnce(on('b', 'create', 'x'), { kind: 'slow', there: 1, back: 900 });
     world.injectOnce(on('c', 'create', 'x'), { kind: 'slow', there: 500, back: 1 });
     world.store.removeByHand('x');
     await time.advance(100);

@@ -200,13 +200,14 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is downgraded with one write even if the response is lost', async () => {
+  it('is downgraded by one write and its hedge even if their responses are lost', async () => {
     const { world, time, a, held: writing } = await locked();
     const isWrite = on('a', 'replace', 'x');
     world.injectEach(isWrite, { kind: 'lose-answer' });
     const downgrading = a.downgrade('x', writing).catch(() => undefined);
     expect((await time.settled(downgrading, TTL))?.valid).toBe(true);
-    expect(world.requests.filter(isWrite)).toHaveLength(1);
+    const [write, ...hedges] = world.requests.filter(isWrite).map(({ body }) => body);
+    expect(hedges).toEqual([write]);
   });
 
   it('fails a downgrade with LOST if the Lease was deleted', async () => {

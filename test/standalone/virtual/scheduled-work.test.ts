@@ -398,7 +398,7 @@ describe('the callback of a job', () => {
 
   it("does not make close() wait for a long Retry-After on the write of the run's result", async () => {
     const { world, time, crew } = new World();
-    crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
+    crew.work = () => void world.injectEach(on('a', 'replace', 'report'), BUSY);
     const a = crew.start('a');
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(a.close(), 16_000);
@@ -566,7 +566,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
-    world.injectOnce(on('a', 'replace', 'report'), BUSY);
+    world.injectEach(on('a', 'replace', 'report'), BUSY);
     await time.settled(a.close(), 17_000);
     crew.start('b');
     await time.advance(MINUTE);

@@ -95,7 +95,10 @@ export const fencing: Rules = {
         file: 'src/primitives/lock/holder-entry.ts',
         find: `
           this.#end();
-          return release(this.#target, this.#grant.attempt, { rejoin });
+          const { attempt } = this.#grant;
+          attempt.leave();
+          const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
+          return this.#target.releases?.add(attempt.id, send) ?? send();
         `,
         replace: `
           const confirmed = await release(this.#target, this.#grant.attempt);
