@@ -7,6 +7,9 @@ const UNTIL_ABORTED: Signature = {
   usage: 'await untilAborted(held.signal)',
 };
 
+/** An abort reason that no caller sees. The default reason captures a stack trace, which is costly under overload. */
+export const UNWANTED = 'the result is no longer wanted';
+
 /** Returns the promise's result. If `signal` aborts first, resolves with undefined. */
 export function unlessAborted<T>(
   promise: Promise<T>,

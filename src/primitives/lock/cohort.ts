@@ -1,4 +1,4 @@
-import { linked } from '../../util/abort.ts';
+import { linked, UNWANTED } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 import { Deque } from '../../util/deque.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
@@ -273,7 +273,8 @@ export class Cohort implements Granter {
     for (const entry of this.#entries) this.#admitWaiters(entry);
     const { first } = this.#waiters;
     if (this.#acquiring) {
-      if (!first || first.weight !== this.#acquiring.weight) this.#acquiring.cancellation.abort();
+      if (!first || first.weight !== this.#acquiring.weight)
+        this.#acquiring.cancellation.abort(UNWANTED);
     } else if (!first) {
       this.#linger();
     } else if (!this.#tryCancellation && !this.#blockingEntry) {

@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { isAborted, unlessAborted } from '../../util/abort.ts';
+import { isAborted, unlessAborted, UNWANTED } from '../../util/abort.ts';
 import { inBackground, pause, type Clock } from '../../util/clock.ts';
 import { atMostOf, secondsHintSuffix, limitOf } from '../../util/duration.ts';
 import { invalid, isError, LeaseholdError } from '../../util/errors.ts';
@@ -185,7 +185,7 @@ export function untilHeld(
     const fail = (error: LeaseholdError): void => {
       settle();
       const leaving = leave();
-      // The cleanup may outlast the call, and the stack trace of its abort reason refers to the caller.
+      // The cleanup may outlast the call, and must not keep the caller's context in memory.
       caller.context.forget();
       if (leaving) void waitForCleanup(clock, leaving).then(() => reject(error));
       else reject(error);
@@ -267,7 +267,7 @@ function prepareCall(
 export async function waitForCleanup(clock: Clock, cleanup: Promise<unknown>): Promise<void> {
   const over = new AbortController();
   // The cleanup may take as long as an outage, and must not keep the caller's async context.
-  void inBackground(clock, () => cleanup.finally(() => over.abort()));
+  void inBackground(clock, () => cleanup.finally(() => over.abort(UNWANTED)));
   await pause(clock, LEAVE_MS, over.signal);
 }
 
