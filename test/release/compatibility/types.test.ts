@@ -1,5 +1,5 @@
 import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PACKAGES, VERSIONS } from './builds.ts';
 import {
@@ -88,7 +88,9 @@ it("the released version's code samples and examples compile against the current
   const files = pages.flatMap((page) => {
     const text = readFileSync(join(released, page), 'utf8');
     return [...text.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block = ''], at) => {
-      const file = join(directory, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
+      // A guide may import the files of the example with the same name.
+      const folder = block.includes("from './") ? join('examples', basename(page, '.md')) : '';
+      const file = join(directory, folder, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
       // The `export` turns the file into a module. Its names then do not clash with the names in other code blocks.
       writeFileSync(file, `${block}\nexport {};\n`);
       return file;

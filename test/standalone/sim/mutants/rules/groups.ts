@@ -31,7 +31,8 @@ export const groups: Rules = {
     without: "The next owner starts while the previous owner's work is still stopping.",
     file: 'src/primitives/shards/shard-worker.ts',
     find: 'await scope.run(() => this.#context.work(owned));',
-    replace: 'await Promise.race([scope.run(() => this.#context.work(owned)), firstAbort(signal)]);',
+    replace:
+      'await Promise.race([scope.run(() => this.#context.work(owned)), firstAbort(signal)]);',
     shownBy: { scenario: 'shards', seeds: [1, 10], breaks: ['overlap'] },
   },
   'deadlock-by-old-renewals': {
