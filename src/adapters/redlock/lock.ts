@@ -100,7 +100,7 @@ export class HeldResources {
 
   get isLost(): boolean {
     // No `instanceof`, because the client may come from another copy of leasehold.
-    const { holds } = this.#held as HoldAll<string>;
+    const { holds } = this.#held as HeldAll & Pick<HoldAll<string>, 'holds'>;
     return holds.some((one) => 'loss' in one && one.loss !== undefined);
   }
 

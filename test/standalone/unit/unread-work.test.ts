@@ -20,7 +20,7 @@ type Work = () => unknown;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
 
 const JOB = { every: '1h', atMost: '10m' } as const;
-const COLD = defer(() => of(1)).pipe(map(String));
+const COLD = defer(() => of(1)).pipe(map<number, string>(String));
 
 const RUNS: Record<string, Run> = {
   'a lock': (client, work) => client.lock('a').run(work),
@@ -183,7 +183,10 @@ describe("run() returns the callback's result unchanged if that result is", () =
     ['an object that contains a generator', { rows: rows() }],
     ['an object that contains an Observable', { observable: of(1) }],
     ['a Subject', new Subject()],
-    ['a view of a Subject', new BehaviorSubject(1).asObservable().pipe(map(String))],
+    [
+      'a view of a Subject',
+      new BehaviorSubject(1).asObservable().pipe(map<number, string>(String)),
+    ],
     ['a connectable Observable', connectable(of(1))],
     ['a client that can subscribe', { subscribe: rows, pipe: rows }],
     ['an object without a prototype', Object.create(null)],

@@ -398,6 +398,7 @@ describe('with a TTL of 5 minutes', () => {
   it.each<[string, (process: VirtualProcess) => Promise<unknown>]>([
     ['CREATE', (process) => process.acquire('x')],
     ['read', ({ shared }) => shared.counter('x').add(1)],
+    ['read without a hedge', ({ shared }) => shared.counter('x').get()],
   ])('a %s on a dead connection is repeated within 3 s', async (_, call) => {
     const { world, a } = await start();
     const heal = world.injectEach((request) => request.process === 'a' && !request.isHedge, {

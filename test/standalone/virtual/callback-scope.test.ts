@@ -77,7 +77,7 @@ describe.each(BACKENDS)('%s', (_, server) => {
         await handles[1].release();
         return readers;
       });
-      const reasons = (await finish(run)).map(({ signal }): unknown => signal.reason);
+      const reasons = (await finish(run)).map(({ signal }) => signal.reason as unknown);
       expect(reasons).toMatchObject([{ code: 'LOST' }, undefined]);
     },
   );
