@@ -116,7 +116,7 @@ export const fencing: Rules = {
     }`,
         replace: `
           let confirmed = await this.#track(entry.release());
-          const next = confirmed || !entry.valid ? undefined : this.#waiters.take();
+          const next = confirmed || !entry.valid ? undefined : this.#waiters.shift();
           next?.resolve(entry.createHold(this, next, 'local'));
           if (next) return false;
           while (!confirmed) confirmed = await entry.release();
