@@ -136,7 +136,7 @@ export const modes: Rules = {
     `,
     replace: `
       #expire(): void {
-        if (this.#loss) return;
+        if (this.loss) return;
         this.#cancelExpiry();
     `,
     shownBy: { scenario: 'limits', seeds: [1, 20] },
