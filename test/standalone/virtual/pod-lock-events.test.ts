@@ -42,7 +42,7 @@ test('the Events of waiting Pods and Jobs share the limit of 30 a second', async
 });
 
 test.each<Record<string, string>>([{ mode: 'read' }, { permits: '2' }])(
-  'a Pod with %j is told of the exclusive waiter ahead of it',
+  'the Event of a Pod with %j names the exclusive waiter ahead',
   async (options) => {
     await world.gated('first', options);
     await world.gated('writer');
