@@ -18,7 +18,7 @@ from leasehold import _time
 
 
 def test_the_garbage_collector_releases_nothing(fake):
-    leasehold.lock("entered").__enter__()
+    contextvars.Context().run(leasehold.lock("entered").__enter__)
     contextvars.Context().run(fake.lock("acquired").acquire)
     gc.collect()
     assert fake.lock("entered").status().held
