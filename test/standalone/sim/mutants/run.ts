@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { simulate } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './rules/index.ts';
-import { failureOf, runMutant, type Verdict } from './trial.ts';
+import { type Verdict, WorkingCopy } from './trial.ts';
 
 const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>]
 
@@ -45,8 +45,9 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
   const tried: Tried[] = [];
   const queue = mutants.values();
   const work = async (): Promise<void> => {
+    using copy = new WorkingCopy();
     for (const mutant of queue) {
-      const one = { mutant, verdict: await runMutant(mutant) };
+      const one = { mutant, verdict: await copy.runMutant(mutant) };
       tried.push(one);
       process.stdout.write(`${line(one)}\n`);
     }
@@ -97,8 +98,9 @@ async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]>
       seeds.set(`scenario ${scenario} ${String(seed)}`, { seed, scenario });
     }
   }
+  using copy = new WorkingCopy();
   // Run the tests in a child process, in parallel with the simulations below.
-  const testing = files.size > 0 ? failureOf([...files]) : undefined;
+  const testing = files.size > 0 ? copy.failureOf([...files]) : undefined;
   const alarms: string[] = [];
   for (const [name, { seed, scenario }] of seeds) {
     const { failure } = await simulate(seed, scenario);

@@ -25,34 +25,49 @@ export type Verdict =
   /** The mutant does not apply, crashes, violates an unexpected invariant, or times out. */
   | { readonly kind: 'failed'; readonly why: string; readonly seconds: number };
 
-/** Applies a mutant to a copy of the code, and checks whether it is detected. */
-export async function runMutant(mutant: Mutant): Promise<Verdict> {
-  const startedAt = performance.now();
-  const verdict = await inCopy(async (directory): Promise<Finding> => {
+/** A copy of the code for one mutant at a time. It is reused, because Node's compile cache is keyed by path. */
+export class WorkingCopy implements Disposable {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'leasehold-mutant-'));
+
+  constructor() {
+    for (const name of COPIED)
+      cpSync(join(ROOT, name), join(this.#directory, name), { recursive: true });
+    symlinkSync(join(ROOT, 'node_modules'), join(this.#directory, 'node_modules'));
+  }
+
+  /** Applies a mutant, checks whether it is detected, and restores the code. */
+  async runMutant(mutant: Mutant): Promise<Verdict> {
+    const startedAt = performance.now();
+    const finding = await this.#detect(mutant);
+    return { ...finding, seconds: (performance.now() - startedAt) / 1_000 };
+  }
+
+  /** Runs the tests on the unchanged code. Returns the failure, or undefined if all pass. */
+  async failureOf(files: readonly string[]): Promise<string | undefined> {
+    const found = await test(this.#directory, files);
+    if (found.kind === 'survived') return undefined;
+    return found.kind === 'killed' ? found.by : found.why;
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.#directory, { recursive: true });
+  }
+
+  async #detect(mutant: Mutant): Promise<Finding> {
+    const directory = this.#directory;
     const { files, problems } = mutate(mutant, directory);
     if (problems.length > 0) return { kind: 'failed', why: `does not fit: ${problems.join('\n')}` };
-    for (const [file, code] of files) writeFileSync(join(directory, file), code);
+    using restore = new DisposableStack();
+    for (const [file, code] of files) {
+      const path = join(directory, file);
+      restore.adopt(readFileSync(path), (original) => writeFileSync(path, original));
+      writeFileSync(path, code);
+    }
     const { shownBy } = mutant;
-    return 'test' in shownBy ? test(directory, [shownBy.test]) : simulate(directory, shownBy);
-  });
-  return { ...verdict, seconds: (performance.now() - startedAt) / 1_000 };
-}
-
-/** Runs the tests on an unchanged copy of the code. Returns the failure, or undefined if all pass. */
-export async function failureOf(files: readonly string[]): Promise<string | undefined> {
-  const found = await inCopy((directory) => test(directory, files));
-  if (found.kind === 'survived') return undefined;
-  return found.kind === 'killed' ? found.by : found.why;
-}
-
-async function inCopy<T>(work: (directory: string) => Promise<T>): Promise<T> {
-  const directory = mkdtempSync(join(tmpdir(), 'leasehold-mutant-'));
-  try {
-    for (const name of COPIED) cpSync(join(ROOT, name), join(directory, name), { recursive: true });
-    symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
-    return await work(directory);
-  } finally {
-    rmSync(directory, { recursive: true });
+    if (!('test' in shownBy)) return await simulate(directory, shownBy);
+    const first = await test(directory, [shownBy.test, '--bail=1']);
+    // If the first failure is a crash, a later test may still detect the mutant.
+    return first.kind === 'failed' ? await test(directory, [shownBy.test]) : first;
   }
 }
 
@@ -101,12 +116,13 @@ interface Report {
   }[];
 }
 
-async function test(directory: string, files: readonly string[]): Promise<Finding> {
+async function test(directory: string, args: readonly string[]): Promise<Finding> {
   const reportFile = join(directory, 'report.json');
+  rmSync(reportFile, { force: true });
   const { status, output } = await run(directory, [
     'node_modules/vitest/vitest.mjs',
     ...['run', '--project', 'unit', '--project', 'search', '--reporter=json'],
-    ...[`--outputFile.json=${reportFile}`, ...files],
+    ...[`--outputFile.json=${reportFile}`, ...args],
   ]);
   if (status === 0) return { kind: 'survived' };
   if (status === null) return { kind: 'failed', why: tail(status, output) };
@@ -125,6 +141,7 @@ function run(
   return new Promise((settle, reject) => {
     const child = spawn(process.execPath, args, {
       cwd: directory,
+      env: { ...process.env, NODE_COMPILE_CACHE: join(directory, 'compiled') },
       stdio: ['ignore', 'pipe', 'pipe'],
       timeout: TIMEOUT_MS,
       killSignal: 'SIGKILL',
