@@ -40,7 +40,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./failover/measure.ts'),
   ],
   'control-plane': [
-    'a slow and a stopped API server, compared with client-go and version 0.4.0; further arguments select scenarios, and `nodes` needs Linux and root',
+    'a slow and a stopped API server, compared with client-go; further arguments select scenarios, and `nodes` needs Linux and root',
     () => import('./control-plane/measure.ts'),
   ],
   overload: [

@@ -1,8 +1,6 @@
 /** One client of the scenarios in `busy.ts`. It has its own process, so that its heap and its CPU time are its own. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { serve } from '../../harness/process/worker.ts';
 import { collectGarbage } from '../../harness/util/collected.ts';
 import type * as Library from '../../src/index.ts';
@@ -39,8 +37,8 @@ function heapUsed(): number {
 }
 
 serve({
-  async connect({ directory, ...options }: Library.ConnectOptions & { directory: string }) {
-    const url = pathToFileURL(join(directory, 'dist/index.js'));
+  async connect(options: Library.ConnectOptions) {
+    const url = new URL('../../dist/index.js', import.meta.url);
     const { connect } = (await import(url.href)) as typeof Library;
     leasehold = await connect({ ...options, onEvent: () => undefined });
     await leasehold.lock('warm-up').run(() => undefined);

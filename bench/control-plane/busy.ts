@@ -4,13 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { renderKubeconfig } from '../../harness/cluster/kubeconfig.ts';
 import { type Cluster, startCluster } from '../../harness/cluster/server.ts';
 import { Worker } from '../../harness/process/worker.ts';
-import { findRelease } from '../../harness/util/released-build.ts';
 import { build } from '../build.ts';
 import type { Figure } from '../report.ts';
 import type { Retained } from './busy-worker.ts';
 import { LoadBalancer } from './load-balancer.ts';
 
-const BASELINE = { version: '0.4.0', commit: 'ae1e30f1a704', build: ['scripts/build.ts'] };
 const ELECTIONS = 300;
 /** Half of an outage with 503s. Rates are those of the second half, when failed calls have accumulated. */
 const HALF_OUTAGE_MS = 10_000;
@@ -22,44 +20,30 @@ interface Setup {
 
 type Scenario = (setup: Setup) => Promise<Figure[]>;
 
-/** An idle scenario uses so little CPU time that both versions run at once. */
-const SCENARIOS: readonly { name: string; run: Scenario; isIdle?: true }[] = [
+const SCENARIOS: readonly { name: string; run: Scenario }[] = [
   { name: 'elections', run: manyElections },
   { name: 'calls20', run: (setup) => failingCalls(setup, 20) },
   { name: 'calls200', run: (setup) => failingCalls(setup, 200) },
-  { name: 'try', run: tryInOutage, isIdle: true },
-  { name: 'handover', run: handoverAfterFailover, isIdle: true },
+  { name: 'try', run: tryInOutage },
+  { name: 'handover', run: handoverAfterFailover },
 ];
 
 export const BUSY_SCENARIOS = SCENARIOS.map(({ name }) => name);
 
-/** Measures what an outage costs a busy process, for this checkout and for a released version. */
+/** Measures what an outage costs a busy process. */
 export async function busyOutages(names: readonly string[]): Promise<Figure[]> {
   build();
-  const baselineDirectory = await findRelease(BASELINE.commit, BASELINE.build);
   await using cluster = await startCluster();
   const figures: Figure[] = [];
-  for (const { name, run, isIdle } of SCENARIOS.filter((one) => names.includes(one.name))) {
-    const running = runWith(cluster, join(import.meta.dirname, '../..'), run);
-    if (!isIdle) await running;
-    const [current, baseline] = await Promise.all([
-      running,
-      runWith(cluster, baselineDirectory, run),
-    ]);
-    figures.push(
-      ...current.map((one) => ({ ...one, name: `${name}.${one.name}` })),
-      ...baseline.map((one) => ({
-        ...one,
-        name: `${name}.${one.name}@${BASELINE.version}`,
-        atMost: undefined,
-      })),
-    );
+  for (const { name, run } of SCENARIOS.filter((one) => names.includes(one.name))) {
+    const found = await runWith(cluster, run);
+    figures.push(...found.map((one) => ({ ...one, name: `${name}.${one.name}` })));
   }
   return figures;
 }
 
-/** Runs a scenario with the package in `directory`, in a new namespace. */
-async function runWith(cluster: Cluster, directory: string, run: Scenario): Promise<Figure[]> {
+/** Runs a scenario in a new namespace. */
+async function runWith(cluster: Cluster, run: Scenario): Promise<Figure[]> {
   await using cleanup = new AsyncDisposableStack();
   const balancer = cleanup.use(await LoadBalancer.start(cluster));
   const namespace = await cluster.createNamespace();
@@ -69,7 +53,7 @@ async function runWith(cluster: Cluster, directory: string, run: Scenario): Prom
   const startClient = async (ttl: string): Promise<Worker> => {
     const worker = new Worker(join(import.meta.dirname, 'busy-worker.ts'), [], {});
     cleanup.defer(() => worker.kill());
-    await worker.call('connect', { directory, kubeconfig, namespace, ttl });
+    await worker.call('connect', { kubeconfig, namespace, ttl });
     return worker;
   };
   return await run({ balancer, startClient });
