@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SupervisedProcess } from '../../harness/process/process.ts';
+import { DEFAULT_TTL_SECONDS } from '../../src/protocol/validity.ts';
 import type { KillableGroup } from '../mortal.ts';
 import { EtcdMembers } from '../peers/etcd-members.ts';
 import { RedisSentinel } from '../peers/redis-sentinel.ts';
@@ -11,6 +12,8 @@ import { Servers } from './servers.ts';
 
 const deaths = 20;
 const replicas = 3;
+/** Redis Sentinel, a peer, also detects a failure after 5 s. */
+const shortTtlSeconds = 5;
 /** The pause before each kill. The pause is random, to avoid synchronizing with the heartbeat interval. */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
@@ -28,13 +31,19 @@ export async function killed(site: Site): Promise<Figure[]> {
 }
 
 /** Measures the failover when a server and its supervisor are killed, so that no process reports the death. */
-export async function vanished(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'vanished', replicas);
+export async function vanished(site: Site, ttlSeconds = DEFAULT_TTL_SECONDS): Promise<Figure[]> {
+  const ttl = `${String(ttlSeconds)}s`;
+  const name = `vanished${ttl}`;
+  await using servers = await Servers.start(site, name, replicas, ['--ttl', ttl]);
   const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
-  return await measureFailovers('vanished', 'one of 3 servers and its supervisor', group, {
-    ms: 5_000,
+  return await measureFailovers(name, 'one of 3 servers and its supervisor', group, {
+    ms: 1_000 * ttlSeconds,
     lost: 0,
   });
+}
+
+export function vanishedWithShortTtl(site: Site): Promise<Figure[]> {
+  return vanished(site, shortTtlSeconds);
 }
 
 /**
@@ -45,7 +54,10 @@ const outageMilliseconds = 1_500;
 
 /** Measures the recovery when all servers and their supervisors are killed and new servers are started. */
 export async function outage(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'outage', replicas);
+  await using servers = await Servers.start(site, 'outage', replicas, [
+    '--ttl',
+    `${String(shortTtlSeconds)}s`,
+  ]);
   const starts: number[] = [];
   const group = killableGroupOf(servers, replicas, (server) => servers.vanish(server));
   const kill = async (): Promise<void> => {

@@ -17,6 +17,7 @@ const scenarios: Record<string, readonly [load: () => Promise<Scenario>, peers: 
     servers: [async () => (await import('./replaced.ts')).replaced, []],
     killed: [async () => (await import('./deaths.ts')).killed, []],
     vanished: [async () => (await import('./deaths.ts')).vanished, []],
+    'vanished-5s': [async () => (await import('./deaths.ts')).vanishedWithShortTtl, []],
     outage: [async () => (await import('./deaths.ts')).outage, []],
     'killed-etcd': [async () => (await import('./deaths.ts')).killedEtcd, []],
     'killed-redis': [async () => (await import('./deaths.ts')).killedRedis, ['redis']],

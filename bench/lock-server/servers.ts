@@ -10,17 +10,24 @@ const program = join(import.meta.dirname, '../../dist/cli/main.js');
 export class Servers implements AsyncDisposable {
   readonly #name: string;
   readonly #site: Site;
+  readonly #flags: readonly string[];
   /** The running servers, each with the port of its health probes. */
   readonly #running = new Map<SupervisedProcess, string>();
   readonly #workers: Worker[] = [];
 
-  private constructor(site: Site, name: string) {
+  private constructor(site: Site, name: string, flags: readonly string[]) {
+    this.#flags = flags;
     this.#site = site;
     this.#name = name;
   }
 
-  static async start(site: Site, name: string, count: number): Promise<Servers> {
-    const servers = new Servers(site, name);
+  static async start(
+    site: Site,
+    name: string,
+    count: number,
+    flags: readonly string[] = [],
+  ): Promise<Servers> {
+    const servers = new Servers(site, name, flags);
     while (servers.#running.size < count) await servers.add();
     return servers;
   }
@@ -49,8 +56,7 @@ export class Servers implements AsyncDisposable {
   /** Starts a server, and resolves when clients can connect to it. */
   async add(): Promise<void> {
     const environment = Object.entries(await this.#site.podEnvironment());
-    // Redis Sentinel, a peer in the failover benchmarks, also detects a failure after 5 s.
-    const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1', '--ttl', '5s'];
+    const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1', ...this.#flags];
     const server = await SupervisedProcess.start({
       command: 'env',
       arguments: [
