@@ -11,7 +11,7 @@ import {
   RESTORE,
   ENTER_ALT_SCREEN,
 } from './screen-codes.ts';
-import { hasNoOverlaps, summaryLines } from './summary.ts';
+import { hasNoOverlaps, noHandoverHint, summaryLines } from './summary.ts';
 
 const REDRAW_EVERY_MS = 100;
 const { stdout } = process;
@@ -19,7 +19,8 @@ const { stdout } = process;
 /** Runs the demo with a live view or plain lines, and prints the summary. Resolves with the exit code. */
 export async function play(options: Options, signal: AbortSignal): Promise<number> {
   const figures = await runWithView(options, signal);
-  const lines = ['', ...summaryLines(figures), '', `  seed ${String(options.seed)}`, ''];
+  const hint = signal.aborted ? [] : noHandoverHint(figures);
+  const lines = ['', ...summaryLines(figures), ...hint, '', `  seed ${String(options.seed)}`, ''];
   stdout.write(lines.join('\n'));
   return hasNoOverlaps(figures) ? 0 : 1;
 }

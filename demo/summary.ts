@@ -38,6 +38,17 @@ export function summaryLines(figures: Stats): string[] {
   return rows.map(([left, right]) => `  ${left.padEnd(width)}  ${right}`.trimEnd());
 }
 
+/** Explains a run without a handover, and suggests a longer one. Returns no lines for other runs. */
+export function noHandoverHint({ handoversMs }: Stats): string[] {
+  if (handoversMs.length > 0) return [];
+  return [
+    '',
+    '  The time was up before a worker handed the lock to a waiter. On a busy',
+    '  machine, workers start late, and can lose the lock to the short TTL.',
+    '  Stop other programs, or run longer: npm run demo -- --seconds 180',
+  ];
+}
+
 function recoveryText(interruptions: readonly Interruption[]): string {
   if (interruptions.length === 0) return '';
   const parts: string[] = [];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { History, type ObservedOperation } from '../../../../demo/history.ts';
-import { hasNoOverlaps, summaryLines } from '../../../../demo/summary.ts';
+import { hasNoOverlaps, noHandoverHint, summaryLines } from '../../../../demo/summary.ts';
 
 function seen(
   at: number,
@@ -83,6 +83,14 @@ describe('the history of the demo', () => {
         0 overlaps  of holders, in 3 operations that the protected resources saw
         0 overlaps  of Pods, in 0 runs that the simulated kubelet started"
     `);
+  });
+
+  it('explains a run only if it had no handover', () => {
+    const history = new History();
+    history.record(seen(0, 'a', 'write', 1n));
+    expect(noHandoverHint(history.stats()).join('\n')).toMatch(/busy.*--seconds/s);
+    history.record(seen(4, 'b', 'open', 2n));
+    expect(noHandoverHint(history.stats())).toEqual([]);
   });
 
   it('fails the run if a Pod starts while another one is running', () => {
