@@ -1,9 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Socket } from 'node:net';
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import type { Leasehold } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { isCollected } from '../../../harness/util/collected.ts';
+import { serveWithLongTtl } from './long-ttl-server.ts';
 
 /** A short TTL, so that renewals soon produce the requests that the test inspects. */
 const TTL = '2s';
@@ -13,7 +14,7 @@ const request = new AsyncLocalStorage<object>();
 let server: ApiServer;
 
 beforeAll(async () => {
-  server = await ApiServer.start({ lockServers: true });
+  server = await ApiServer.start();
   return () => server.stop();
 });
 
@@ -49,7 +50,6 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a read lock', (client) => client.readWriteLock('b').read.acquire()],
   ['a permit', (client) => client.semaphore('c', { permits: 2 }).acquire()],
   ['several locks', (client) => client.lockAll(['d', 'e']).acquire()],
-  ['a lock of a lock server', (client) => client.server('orders').lock('f').acquire()],
   ['an election', (client) => client.election('g', { priority: 1 }).acquire()],
   ['a group', (client) => client.group('h').join()],
   [
@@ -62,35 +62,44 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a job', (client) => client.once('i', once).tryRun(() => undefined)],
   ['a counter', (client) => client.counter('j').add(1)],
   ['a barrier', (client) => client.barrier('k', { parties: 1 }).arrive()],
-])(
-  "background work does not retain the caller's async context after using %s",
-  async ([, call]) => {
-    const leakedEvents: string[] = [];
-    let isOver = false;
-    const client = await connectToServer(server, {
-      ttl: TTL,
-      onEvent: ({ type }) => {
-        if (isOver && request.getStore()) leakedEvents.push(type);
-        // On a busy machine the session can expire. Acquire a lock to start a new session, because the test needs its
-        // renewal requests.
-        if (type === 'session-lost') client.lock('next').acquire().catch(String);
-      },
-    });
-    onTestFinished(() => client.close());
-    // The test needs background requests, but counters and jobs start no session. So also acquire a lock: its session
-    // sends renewals in the background.
-    const store = new WeakRef({});
-    const use = async (): Promise<unknown> => {
-      const result = await call(client);
-      await client.lock('of the session').acquire();
-      return result;
-    };
-    const result = await request.run(store.deref() ?? {}, use);
-    isOver = true;
-    expect(await nextRequests()).toEqual(Array.from({ length: REQUEST_COUNT }, () => undefined));
-    expect(leakedEvents).toEqual([]);
-    expect(await isCollected(store)).toBe(true);
-    // Use `result` here, so that it is not garbage-collected before the check above.
-    expect([result]).toHaveLength(1);
-  },
+])("background work does not retain the caller's async context after using %s", ([, call]) =>
+  expectNoRetainedContext(call),
 );
+
+it("background work does not retain the caller's async context after using a lock of a lock server", async () => {
+  await using _lockServer = await serveWithLongTtl('orders', (options) =>
+    connectToServer(server, options),
+  );
+  await expectNoRetainedContext((client) => client.server('orders').lock('f').acquire());
+});
+
+async function expectNoRetainedContext(
+  call: (client: Leasehold) => Promise<unknown>,
+): Promise<void> {
+  const leakedEvents: string[] = [];
+  let isOver = false;
+  await using client = await connectToServer(server, {
+    ttl: TTL,
+    onEvent: ({ type }) => {
+      if (isOver && request.getStore()) leakedEvents.push(type);
+      // On a busy machine the session can expire. Acquire a lock to start a new session, because the test needs its
+      // renewal requests.
+      if (type === 'session-lost') client.lock('next').acquire().catch(String);
+    },
+  });
+  // The test needs background requests, but counters and jobs start no session. So also acquire a lock: its session
+  // sends renewals in the background.
+  const store = new WeakRef({});
+  const use = async (): Promise<unknown> => {
+    const result = await call(client);
+    await client.lock('of the session').acquire();
+    return result;
+  };
+  const result = await request.run(store.deref() ?? {}, use);
+  isOver = true;
+  expect(await nextRequests()).toEqual(Array.from({ length: REQUEST_COUNT }, () => undefined));
+  expect(leakedEvents).toEqual([]);
+  expect(await isCollected(store)).toBe(true);
+  // Use `result` here, so that it is not garbage-collected before the check above.
+  expect([result]).toHaveLength(1);
+}

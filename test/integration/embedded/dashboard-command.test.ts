@@ -4,9 +4,10 @@ import type { ServerSearchResult, Page } from '../../../src/dashboard/shared/mes
 import { connect } from '../../../src/index.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { useDirectory } from '../../support/directory.ts';
-import { eventually, Program } from '../../../harness/process/program.ts';
+import { Program } from '../../../harness/process/program.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
+import { serveWithLongTtl } from './long-ttl-server.ts';
 
 const folder = useDirectory();
 
@@ -35,16 +36,19 @@ it("the dashboard of leasehold dev uses the dev cluster, and ignores the user's 
     (await fetch(new URL(path, address), { headers: { cookie } })).json() as Promise<Body>;
   const leasehold = await connect({ kubeconfig, ttl: '3600s' });
   await leasehold.election('mailer', LONG_TERM).acquire();
+  const lockServer = await serveWithLongTtl('orders', (options) =>
+    connect({ kubeconfig, ...options }),
+  );
   await leasehold.server('orders').lock('order-17').acquire();
   const { advice } = await get<Page>('/pages/election/default/mailer');
   expect(advice).toContainEqual({
     command: `leasehold resign mailer -n default --kubeconfig ${kubeconfig}`,
   });
-  const found = await eventually('a response of the lock server', async () => {
-    const { rows, problems } = await get<ServerSearchResult>('/found/order-17');
-    return rows.length + problems.length > 0 ? { rows, problems } : undefined;
-  });
-  expect(found).toMatchObject({ rows: [{ name: 'order-17' }], problems: [] });
+  // The lock server of `leasehold dev` may have started too, and may still be handing over.
+  await expect
+    .poll(() => get<ServerSearchResult>('/found/order-17'))
+    .toMatchObject({ rows: [{ name: 'order-17' }], problems: [] });
   await leasehold.close();
+  await lockServer[Symbol.asyncDispose]();
   await dev.end();
 });

@@ -73,12 +73,13 @@ describe('leasehold operator', () => {
     // The expected requests are 1 list, 1 write for each of 5 sessions, 2 requests for each of 10 locks, 10 Events,
     // and 2 reads for third-party elections. Requests for the operator's own election are not counted.
     const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
-    const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
+    // The server records a watch only when it ends. On a slow machine, a watch from the start reaches its timeout here.
+    const isWatch = (request: string): boolean => /[?&]watch=/.test(request);
+    const needed = (): string[] =>
+      served.slice(before).filter((request) => !isOwn(request) && !isWatch(request));
     const count = 1 + 5 + 2 * 10 + 10 + 2;
     await eventually('the requests', () => needed().length >= count);
-    expect(needed()).toHaveLength(count);
-    // Exclude watches: the server records them only when they end.
-    const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
+    expect(needed(), needed().join('\n')).toHaveLength(count);
     await eventually('a count of all requests, those of its election included', async () => {
       const counts = [
         ...(await metrics()).matchAll(
@@ -89,7 +90,7 @@ describe('leasehold operator', () => {
       const answered = total(counts.filter(([, code]) => code !== 'none'));
       // The server may count fewer requests than the operator. A request that got no response may never have reached
       // the server.
-      const { length } = served.filter(isOver);
+      const { length } = served.filter((request) => !isWatch(request));
       return answered <= length && length <= total(counts);
     });
 
