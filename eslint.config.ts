@@ -67,7 +67,7 @@ const layers = [
 ];
 
 export default defineConfig(
-  { ignores: ['dist*/', 'node_modules/'] },
+  { ignores: ['dist*/', 'node_modules/', 'examples/prisma/prisma.config.ts'] },
   tseslint.configs.strictTypeChecked,
   {
     languageOptions: {

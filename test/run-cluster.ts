@@ -6,6 +6,7 @@ import { findHelm } from '../harness/helm/helm.ts';
 import { findPrometheus } from './cluster/chart/prometheus.ts';
 import { cacheRoot, findBinaries, findElector, findKubectl } from '../harness/cluster/binaries.ts';
 import { ClusterUnavailableError } from '../harness/cluster/errors.ts';
+import { findPackages } from '../harness/packages/packages.ts';
 import { ReleasedUnavailableError } from '../harness/util/released-build.ts';
 import { findReleased } from './release/compatibility/builds.ts';
 import { runProjects } from './support/run-projects.ts';
@@ -15,7 +16,8 @@ These tests take about 18 minutes on two cores. The first run takes up to 20
 minutes longer, because it downloads and builds:
   with Go    etcd, kube-apiserver, kubectl, a client-go elector, Helm, kind and
              Prometheus' rule engine
-  with npm   the released versions of leasehold, from the history of this clone
+  with npm   the released versions of leasehold, from the history of this clone,
+             and Prisma
 They are cached in ${cacheRoot()}. No system package is installed.
 Tests that need Chromium, PostgreSQL, MariaDB, MySQL, Redis or Python name the
 program if it is missing. CONTRIBUTING.md lists the packages.
@@ -35,7 +37,7 @@ async function buildPrograms(): Promise<boolean> {
   const groups = [
     [findBinaries, findElector, findKubectl],
     [findHelm, findPrometheus],
-    [findReleased],
+    [findReleased, () => findPackages('prisma')],
   ];
   try {
     await Promise.all(

@@ -1,6 +1,6 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { ApiServer } from '../../src/testing/index.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
@@ -43,7 +43,12 @@ export class Stage implements AsyncDisposable {
     const { KUBECONFIG: given = '' } = process.env;
     const server =
       given === '' ? stack.use(await ApiServer.start({ lockServers: true })) : undefined;
-    const kubeconfig = server ? join(directory, 'kubeconfig') : given;
+    // A worker may have another working directory.
+    const paths = given
+      .split(delimiter)
+      .filter(Boolean)
+      .map((path) => resolve(path));
+    const kubeconfig = server ? join(directory, 'kubeconfig') : paths.join(delimiter);
     if (server) await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
     say(server ? 'on the embedded API server' : `on the cluster of KUBECONFIG, ${kubeconfig}`);
     return new Stage(server, directory, stack.move(), kubeconfig);

@@ -20,6 +20,7 @@ export interface WorkerOptions {
   readonly interpreter?: readonly string[];
   /** Whether `printed()` and `onLine` also receive the lines of stderr, as in the log of a container. */
   readonly logsErrors?: boolean;
+  readonly cwd?: string;
   readonly words?: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly fault?: Fault | undefined;
@@ -65,6 +66,7 @@ export class Worker implements AsyncDisposable {
         fileURLToPath(program),
         ...args,
       ],
+      cwd: options.cwd,
       directory,
     });
     const worker = new Worker(name, child, onLine);

@@ -22,6 +22,7 @@ exec "$@" 3<&-
 export interface ProcessOptions {
   readonly command: string;
   readonly arguments: readonly string[];
+  readonly cwd?: string | undefined;
   /** The file to which stdout and stderr are appended. By default, both go to pipes. */
   readonly logPath?: string;
   /** A directory to remove if this Node.js process dies while the child is running. */
@@ -54,6 +55,7 @@ export class SupervisedProcess {
           options.arguments,
         ),
         {
+          cwd: options.cwd,
           stdio: [log === undefined ? 'pipe' : 'ignore', output, output, 'pipe'],
           // Use a separate Unix session, so that Ctrl-C reaches only Node.js, which then stops the processes in order.
           detached: true,

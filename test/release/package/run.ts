@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { copyManifests, type PackageSet } from '../../../harness/packages/packages.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { checkBundledDependencies } from './bundled-dependencies.ts';
 
@@ -84,15 +85,14 @@ try {
   }
 
   step('test in jsdom, with Jest and Vitest');
-  const jsdom = folder('jsdom');
-  install(jsdom, tarball, 'jest@30', 'jest-environment-jsdom@30', 'vitest@4');
+  const jsdom = installWith('jsdom');
   compile(jsdom, ['jsdom.test.ts'], '--module', 'commonjs', ...NODE10);
   run(jsdom, 'npx', 'jest', '--env', 'jsdom', 'jsdom.test.js');
   run(jsdom, 'npx', 'vitest', 'run', '--globals', '--environment', 'jsdom', 'jsdom.test.ts');
 
   step('start an application of each Nest twice');
-  await runNest('nest-11', '11', '--module', 'commonjs', ...NODE10);
-  await runNest('nest-12', '12', '--module', 'nodenext');
+  await runNest('nest-11', '--module', 'commonjs', ...NODE10);
+  await runNest('nest-12', '--module', 'nodenext');
 
   step('run the commands');
   run(project, 'npx', 'leasehold', 'exec', 'package', '--', 'true');
@@ -144,6 +144,14 @@ function install(cwd: string, ...sources: readonly string[]): void {
   run(cwd, 'npm', 'install', ...sources);
 }
 
+/** Installs the tarball in a new project that has the locked versions of a set, and returns its directory. */
+function installWith(set: PackageSet): string {
+  const cwd = folder(set);
+  copyManifests(set, cwd);
+  run(cwd, 'npm', 'install', tarball);
+  return cwd;
+}
+
 /** Compiles the programs, and also type-checks the declarations of the package. */
 function compile(cwd: string, programs: readonly string[], ...options: readonly string[]): void {
   for (const name of programs) copyFileSync(join(PROGRAMS, name), join(cwd, name));
@@ -161,12 +169,8 @@ async function startOperator(): Promise<void> {
 /**
  * Runs two NestJS processes that share a job and a lock. Each process releases the job and the lock when it shuts down.
  */
-async function runNest(name: string, major: string, ...options: string[]): Promise<void> {
-  const cwd = folder(name);
-  const nest = ['common', 'core', 'platform-express'].map((one) => `@nestjs/${one}@${major}`);
-  install(cwd, tarball, ...nest, 'reflect-metadata', 'rxjs');
-  const isModule = options.includes('nodenext');
-  if (isModule) run(cwd, 'npm', 'pkg', 'set', 'type=module');
+async function runNest(set: PackageSet, ...options: string[]): Promise<void> {
+  const cwd = installWith(set);
   const decorators = ['--experimentalDecorators', '--emitDecoratorMetadata', '--skipLibCheck'];
   compile(cwd, ['nestjs.ts'], ...decorators, ...options, '--lib', 'es2024,esnext.disposable');
   const program = join(cwd, 'nestjs.js');
