@@ -6,6 +6,7 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { useTools } from './fixture.ts';
 import { chart, root } from '../../../harness/helm/helm.ts';
+import { TESTED_COMMITS } from '../../../harness/util/releases.ts';
 import { ChartCluster } from './installed.ts';
 
 const run = promisify(execFile);
@@ -20,7 +21,7 @@ beforeAll(async () => {
   return () => site[Symbol.asyncDispose]();
 });
 
-test.each(['ecec1ab3', '22013ae2'])(
+test.each(tested('ecec1ab3', '22013ae2'))(
   'an upgrade from the chart at commit %s never removes a permission, even briefly',
   async (commit) => {
     const release = `leasehold-${commit}`;
@@ -78,7 +79,7 @@ test('--reuse-values from a release without Pod locks leaves them off, and one v
   await site.helm('uninstall', 'reused', '-n', home);
 });
 
-test.each(['0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e'])(
+test.each(tested('0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e'))(
   'an upgrade from commit %s, and its rollback, keep Pod locks on',
   async (commit) => {
     const home = await site.cluster.createNamespace();
@@ -97,6 +98,11 @@ test.each(['0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e'])(
     await site.helm('uninstall', 'locking', '-n', home);
   },
 );
+
+/** Returns those of the commits that `LEASEHOLD_RELEASES` selects. */
+function tested(...commits: readonly string[]): string[] {
+  return commits.filter((commit) => TESTED_COMMITS.some((release) => release.startsWith(commit)));
+}
 
 /**
  * Parses the output of `kubectl get --watch`. Returns the events for objects of the Helm release, such as `ADDED NAME`.

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
@@ -71,6 +71,20 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     const { commands } = runCi();
     expect(commands).not.toContain(hosts);
     expect(commands.join('\n')).toContain('--exclude **/cluster/hosts/**/*.test.ts');
+  });
+
+  test('runs each file of the cluster suite that the first tier excludes', () => {
+    const [first = '', ...later] = runCi('--full').commands.filter((command) =>
+      /^npm run test:cluster -- (?!--build-only).*releases=(all|newest)$/.test(command),
+    );
+    const filters = later.flatMap((command) => command.split(' ').slice(4, -1));
+    const patterns = first.match(/(?<=--exclude )\S+/g) ?? [];
+    expect(patterns).not.toEqual([]);
+    for (const pattern of patterns) {
+      const files = globSync(`test/${pattern}`, { cwd: ROOT });
+      expect(files, pattern).not.toEqual([]);
+      expect(files.filter((file) => !filters.some((filter) => file.includes(filter)))).toEqual([]);
+    }
   });
 
   test('runs all steps for the ledger', () => {

@@ -15,6 +15,8 @@ const SCENARIOS = [
   'jobs',
   'shards',
   'shared',
+  'rests',
+  'rollouts',
 ];
 
 // Runs one seed of each scenario. `replay.test.ts` and `npm run sim` run more seeds.
