@@ -19,8 +19,8 @@ export class Wakeup {
 
   /** Like {@link wait}, but resolves after `delay` milliseconds at the latest. */
   async sleep(clock: Clock, delay: number): Promise<void> {
-    const cancel = clock.schedule(Math.max(0, delay), this.wake);
+    const cancel = delay < Infinity ? clock.schedule(Math.max(0, delay), this.wake) : undefined;
     await this.wait();
-    cancel();
+    cancel?.();
   }
 }

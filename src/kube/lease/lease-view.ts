@@ -5,6 +5,7 @@ import { asLease } from './lease-shape.ts';
 import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
 import { FallbackPoller } from './fallback-poller.ts';
 import { watchLease, type LeaseWatch, type WatchListener } from './lease-watch.ts';
+import { POLL_MS, WaitPoller } from './wait-poller.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
@@ -41,6 +42,8 @@ export class LeaseView {
   /** The current watch comes last. The watch that it replaces runs until the current one works. */
   #watches: readonly RunningWatch[] = [];
   #watchFailure: Failure | undefined;
+  #retainCount = 0;
+  #stopPolling: (() => void) | undefined;
 
   constructor(api: LeaseApi, name: string, deps: { clock: Clock; random: Random }) {
     this.#api = api;
@@ -122,7 +125,9 @@ export class LeaseView {
     const [previous] = this.#watches;
     this.#stopWatchesExcept(previous?.status);
     if (previous && previous.status.labelSelector === labelSelector) return;
-    const read = (signal: AbortSignal): Promise<LeaseOutcome> => this.read({ signal });
+    // A poll that waited for the end of an outage would compete with the renewals, and repeat what the new watch reports.
+    const read = async (signal: AbortSignal): Promise<LeaseOutcome> =>
+      this.#api.outage() ?? this.read({ signal });
     const poller =
       labelSelector === undefined ? new FallbackPoller(this.#deps.clock, read) : undefined;
     const status = { labelSelector, poller, isSynced: false };
@@ -138,6 +143,31 @@ export class LeaseView {
 
   stopWatch(): void {
     this.#stopWatchesExcept(undefined);
+  }
+
+  /**
+   * Declares that a caller waits for a change, until the returned function is called. The view then also sees the
+   * change if its watch has died unnoticed. Like the resync of an informer, each poll notifies the listeners.
+   *
+   * @param intervalMs - lengthens the poll interval, where many processes wait for one large Lease
+   */
+  expectChange(intervalMs = (): number => POLL_MS): () => void {
+    // This lane detects dead connections, and keeps the connection open on which a candidate takes over.
+    const read = (): void => void this.read({ lane: 'campaigns' }).then(() => this.#notify());
+    return WaitPoller.of(this.#api, this.#deps.clock).add({ read, intervalMs });
+  }
+
+  /** Watches the Lease and expects a change, until each caller has called its returned function. */
+  retain(): () => void {
+    this.#retainCount += 1;
+    if (this.#retainCount === 1) this.#stopPolling = this.expectChange();
+    this.startWatch();
+    return () => {
+      this.#retainCount -= 1;
+      if (this.#retainCount > 0) return;
+      this.#stopPolling?.();
+      this.stopWatch();
+    };
   }
 
   /** Drops the cached Lease. Keeps its resourceVersion, so that older states are still ignored. */

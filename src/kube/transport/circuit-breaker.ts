@@ -15,6 +15,8 @@ const PROBE_TIMEOUT_MS = 10_000;
 const MIN_PROBE_INTERVAL_MS = 500;
 /** A request waits this long for the circuit to close. That includes a probe, so no request fails by old knowledge. */
 const MAX_WAIT_MS = 3_000;
+/** A session or term repeats a failed renewal within this time. */
+const RENEWAL_RETRY_MS = 7_000;
 
 /**
  * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol/outages.md.
@@ -35,7 +37,10 @@ export class CircuitBreaker implements Requests {
   readonly #probePath: string;
   /** Each function ends the wait of one request. */
   readonly #waiting = new Set<() => void>();
+  /** How many of the waiting requests open a watch. */
+  #waitingWatches = 0;
   #eventWaiters = 0;
+  #renewalSentAt = -Infinity;
   #hasWriteFailed = false;
   #hasWatchFailed = false;
   /** Whether a call has failed since the last response. Renewals do not count. */
@@ -84,7 +89,8 @@ export class CircuitBreaker implements Requests {
 
   async #send<T>(request: KubeRequest, onOvertaken?: () => void): Promise<Outcome<T>> {
     const { method, signal, queueSignal = signal, deadline } = request;
-    if (request.lane !== 'heartbeats' && this.outage(method)) {
+    if (request.lane === 'heartbeats') this.#renewalSentAt = this.#clock.now();
+    else if (this.outage(method)) {
       const since = this.#clock.now();
       // Leave half of a short timeout to the request itself, or its outcome would often be unknown.
       const outage = await this.#wait(
@@ -112,8 +118,12 @@ export class CircuitBreaker implements Requests {
   ): Promise<Outcome<WatchStream>> {
     // Watches may work while reads fail. So a failed probe alone stops them only after one of them has failed too.
     const method = this.#hasWatchFailed ? 'GET' : undefined;
-    const outage = this.outage(method) && (await this.#wait(deadline, signal, method));
-    if (outage) return noResponse(outage.error, false);
+    if (this.outage(method)) {
+      this.#waitingWatches += 1;
+      const outage = await this.#wait(deadline, signal, method);
+      this.#waitingWatches -= 1;
+      if (outage) return noResponse(outage.error, false);
+    }
     const outcome = await this.#monitor.openWatch(path, query, deadline, signal);
     this.#hasWatchFailed = outcome.kind === 'unknown' && !signal.aborted;
     if (this.#hasWatchFailed) this.#suspect({ method: 'GET' });
@@ -159,8 +169,14 @@ export class CircuitBreaker implements Requests {
       const cancel = this.#clock.schedule(timeoutMs, end);
       signal?.addEventListener('abort', end);
       this.#waiting.add(end);
-      this.#startProbing();
+      if (this.#hasWaiters) this.#startProbing();
     });
+  }
+
+  /** Whether anybody needs probes to learn of the end of an outage. For the watches of a holder, its renewals are enough. */
+  get #hasWaiters(): boolean {
+    const isRenewing = this.#clock.now() < this.#renewalSentAt + RENEWAL_RETRY_MS;
+    return this.#eventWaiters > 0 || this.#waiting.size > (isRenewing ? this.#waitingWatches : 0);
   }
 
   #suspect({ method }: Pick<KubeRequest, 'method'>): void {
@@ -194,9 +210,8 @@ export class CircuitBreaker implements Requests {
       if (signal.aborted) break;
       // If the first probe was lost, calls would fail on a closed circuit until that probe times out.
       const isUndecided = this.#hasCallFailed && !this.#probeFailure;
-      const hasWaiters = this.#waiting.size > 0 || this.#eventWaiters > 0;
       // A process that only renews sends no further probes: they would compete with its renewals after the outage.
-      if (isUndecided || hasWaiters || this.#monitor.hasOverdueCalls)
+      if (isUndecided || this.#hasWaiters || this.#monitor.hasOverdueCalls)
         void this.#probe(probing, true);
       else if (!first.isInFlight) probing.abort();
     }

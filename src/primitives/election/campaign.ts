@@ -14,25 +14,19 @@ import {
 import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { Wakeup } from '../../util/wakeup.ts';
 import { HEDGED } from '../../kube/transport/hedging.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
-import { withTiming } from '../../protocol/renewal-timing.ts';
+import { timeToRenew, withTiming } from '../../protocol/renewal-timing.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
 import { MAX_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 
-/**
- * How often a candidate reads the Lease, in addition to watching it. The reads also keep a connection open. A failover
- * is then faster, because the candidate can take the Lease without opening a new connection. To keep the connection
- * open, the first read happens at startup, and this interval is shorter than the idle timeout of connections.
- */
-const POLL_MS = 45_000;
-/** The poll interval until the watch has delivered its first state. After an outage, a watch may be slow to connect. */
-const FIRST_POLL_MS = 1_000;
+/** How long the watch gets to deliver its first state. After an outage, a watch may be slow to connect. */
+const FIRST_STATE_MS = 1_000;
 /**
  * How long an older candidate waits before it takes a free Lease, so that a recently started candidate can win. This
  * delay gives the newer candidate enough time, even on a busy machine.
@@ -59,10 +53,10 @@ export class Campaign {
   readonly #signal: AbortSignal;
   readonly #view: LeaseView;
   readonly #retryPolicy: RetryPolicy;
-  readonly #wakeup = new Wakeup();
+  readonly #wait: LeaseWait;
   #isTerminatingReported = false;
-  #pollAt: number;
-  #hasPolled = false;
+  #firstReadAt: number;
+  #hasRead = false;
   /** The expiry of the last renewal after which the leader was reported as silent. */
   #reportedExpiry: number | undefined;
   /** The send time of each write whose outcome is unknown, keyed by its `acquireTime`. */
@@ -82,7 +76,8 @@ export class Campaign {
     this.#view = new LeaseView(api, name.lease, deps);
     const most = candidate.settings.retryPeriod;
     this.#retryPolicy = new RetryPolicy(candidate.context, name.lease, { most });
-    this.#pollAt = this.#now + FIRST_POLL_MS;
+    this.#wait = new LeaseWait(this.#view, deps.clock, { signals: [signal] });
+    this.#firstReadAt = this.#now + FIRST_STATE_MS;
   }
 
   /**
@@ -97,11 +92,8 @@ export class Campaign {
       // Record every state, because the Lease may be taken and deleted while a round awaits a response.
       const state = this.#view.state();
       if (state) this.#candidate.deletedTerm.endsAt(state.lease, this.#now);
-      this.#wakeup.wake();
     });
-    const unfollow = this.#candidate.subscribe(this.#wakeup.wake);
-    signal.addEventListener('abort', this.#wakeup.wake);
-    this.#view.startWatch();
+    const unfollow = this.#candidate.subscribe(this.#wait.wakeup.wake);
     try {
       while (!signal.aborted) {
         const won = await this.#round();
@@ -115,8 +107,7 @@ export class Campaign {
     } finally {
       unsubscribe();
       unfollow();
-      signal.removeEventListener('abort', this.#wakeup.wake);
-      this.#view.stopWatch();
+      this.#wait.stop();
     }
   }
 
@@ -148,20 +139,22 @@ export class Campaign {
     // The candidate is only waiting and has no write to retry. Reset the backoff here, because a successful read does
     // not reset it.
     this.#retryPolicy.reset();
-    if (!this.#hasPolled) this.#pollAt = this.#now;
+    // Open the connection for the takeover now. The view's polls keep it open.
+    if (!this.#hasRead) void this.#read();
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
     const reportAt = hasLeader ? this.#reportSilence(lease, freeAt) : Number.POSITIVE_INFINITY;
-    await this.#sleepUntil(Math.min(takeAt, preemptAt, reportAt, this.#pollAt));
-    await this.#pollIfDue();
+    await this.#sleepUntil(Math.min(takeAt, preemptAt, reportAt));
     return undefined;
   }
 
   /** Polls the Lease while the watch has not delivered its first state. */
   async #readFirst(): Promise<void> {
-    await this.#sleepUntil(this.#pollAt);
-    const read = await this.#pollIfDue(FIRST_POLL_MS);
-    if (!read || read.kind === 'done' || isMissing(read)) return;
-    this.#pollAt = this.#now + this.#retryPolicy.onFailure(read, 'read');
+    await this.#sleepUntil(this.#firstReadAt);
+    if (this.#now < this.#firstReadAt) return;
+    const read = await this.#read(FIRST_STATE_MS);
+    const hasFailed = read.kind !== 'done' && !isMissing(read);
+    this.#firstReadAt =
+      this.#now + (hasFailed ? this.#retryPolicy.onFailure(read, 'read') : FIRST_STATE_MS);
   }
 
   /** Asks a leader of lower priority to resign, once `preemptAfter` has passed. Returns the time of the next check. */
@@ -169,31 +162,39 @@ export class Campaign {
     const { preemption, mayLeadFrom } = this.#candidate;
     const preemptAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
     if (this.#now < preemptAt) return preemptAt;
-    void preemption?.requestResignation(lease, this.#signal).finally(this.#wakeup.wake);
+    void preemption?.requestResignation(lease, this.#signal).finally(this.#wait.wakeup.wake);
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Reports a leader that has not renewed for half of its lease duration. Returns the time of the next check. */
+  /** Reports a leader that has missed a renewal. Returns the time of the next check. */
   #reportSilence(lease: Lease, expiresAt: number): number {
-    const { context, settings } = this.#candidate;
     const now = this.#now;
     const since = this.#observation.update(lease, now);
     const isOwnTerm = this.#observation.ownTerm?.unrenewedSince(lease) !== undefined;
     if (isOwnTerm || expiresAt === this.#reportedExpiry) return Number.POSITIVE_INFINITY;
-    // The options allow a leader to renew less often than twice per lease duration.
-    const reportAt = since + Math.max((expiresAt - since) / 2, 1.2 * settings.retryPeriod);
+    // The options allow a leader to renew less often than any session does.
+    const minSilenceMs = 1.2 * this.#candidate.settings.retryPeriod;
+    const reportAt = since + Math.max(timeToRenew(lease, expiresAt - since), minSilenceMs);
     if (now < reportAt) return reportAt;
-    // Without a working watch, this candidate would not see renewals.
-    if (!this.#view.synced) return Number.POSITIVE_INFINITY;
     this.#reportedExpiry = expiresAt;
-    context.deps.observe({
-      type: 'leader-silent',
-      election: context.name.original,
-      leader: lease.spec?.holderIdentity ?? '',
-      unseenMs: now - since,
-      freeInMs: Math.max(0, expiresAt - now),
-    });
+    void this.#confirmSilence(lease, since, expiresAt);
     return Number.POSITIVE_INFINITY;
+  }
+
+  /** Reads the Lease before it accuses the leader, because a dead watch is silent too. */
+  async #confirmSilence({ spec }: Lease, since: number, expiresAt: number): Promise<void> {
+    const read = await this.#read();
+    if (read.kind !== 'done') this.#reportedExpiry = undefined;
+    else if (read.body.spec?.renewTime === spec?.renewTime && !isFree(read.body)) {
+      const { deps, name } = this.#candidate.context;
+      deps.observe({
+        type: 'leader-silent',
+        election: name.original,
+        leader: spec?.holderIdentity ?? '',
+        unseenMs: this.#now - since,
+        freeInMs: Math.max(0, expiresAt - this.#now),
+      });
+    }
   }
 
   /** Reads the Lease before taking it from a leader that seems dead, because the watch may have missed renewals. */
@@ -230,8 +231,7 @@ export class Campaign {
       const error = `cannot lead election ${name.original}: ${terminatingText(lease)}`;
       deps.observe({ type: 'api-trouble', lease: name.lease, error });
     }
-    await this.#sleepUntil(this.#pollAt);
-    await this.#pollIfDue();
+    await this.#wait.changed();
   }
 
   async #send(lease: Lease | undefined, sentAt: number): Promise<LeaseOutcome> {
@@ -306,7 +306,7 @@ export class Campaign {
   }
 
   async #backOff(outcome: Failure): Promise<void> {
-    await this.#retryPolicy.waitOrWake(outcome, 'write', this.#wakeup, this.#signal);
+    await this.#retryPolicy.waitOrWake(outcome, 'write', this.#wait.wakeup, this.#signal);
     await this.#read();
   }
 
@@ -328,15 +328,9 @@ export class Campaign {
     return since + Math.max(stated, leaseDuration);
   }
 
-  async #pollIfDue(deadline?: number): Promise<LeaseOutcome | undefined> {
-    if (this.#now < this.#pollAt) return undefined;
-    this.#pollAt = this.#now + POLL_MS;
-    this.#hasPolled = true;
-    return this.#read(deadline);
-  }
-
   /** Reads over the same connection as the writes, which keeps that connection open. */
   #read(deadline?: number): Promise<LeaseOutcome> {
+    this.#hasRead = true;
     return this.#view.read(this.#requestOptions(deadline));
   }
 
@@ -353,7 +347,7 @@ export class Campaign {
   }
 
   #sleepUntil(moment: number): Promise<void> {
-    return this.#wakeup.sleep(this.#candidate.context.deps.clock, moment - this.#now);
+    return this.#wait.changed(moment - this.#now);
   }
 
   get #now(): number {

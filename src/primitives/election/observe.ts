@@ -1,4 +1,3 @@
-import { linked } from '../../util/abort.ts';
 import {
   byPriority,
   candidateOf,
@@ -6,18 +5,17 @@ import {
   type Candidate,
 } from '../../protocol/candidates.ts';
 import { checkNoRole, isFree, publishedIn, statedDuration } from '../../protocol/election-lease.ts';
-import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { leaseName, type LeaseName } from '../../protocol/lease-name.ts';
 import type { Deps } from '../../util/deps.ts';
 import { parseRecord } from '../../protocol/record.ts';
-import { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import { isKnownDead, readSession } from '../../session/session-state.ts';
+import { seemsAlive } from '../../session/seems-alive.ts';
 import { Observation } from '../../util/observation.ts';
 import type { TermLease } from './term-lease.ts';
 
@@ -33,9 +31,6 @@ export interface Leader {
   /** The leader's priority. Undefined if it has none, or if it uses another library. */
   readonly priority: number | undefined;
 }
-
-/** The Lease is also read this often, in case the watch misses something. */
-const POLL_MS = 60_000;
 
 /**
  * Tracks how long ago this process last saw the leader renew the Lease. All campaigns of an election share one
@@ -74,20 +69,16 @@ export async function* observeLeader(
   if (signals.some((end) => end?.aborted)) return;
   const { api, deps, name } = context;
   const { clock } = deps;
-  const { signal, unlink } = linked(signals);
   const view = new LeaseView(api, name.lease, deps);
-  const wakeup = new Wakeup();
   const observation = new LeaderObservation();
   const retryPolicy = new RetryPolicy(context, name.lease);
-  const unsubscribe = view.subscribe(wakeup.wake);
-  signal.addEventListener('abort', wakeup.wake);
-  view.startWatch();
+  const wait = new LeaseWait(view, clock, { signals, retryPolicy });
+  const { signal } = wait;
   let reported: { readonly term: string; readonly value: string | undefined } | undefined;
-  let pollAt = clock.now() + POLL_MS;
   let isExpiryConfirmed = false;
   try {
     while (!signal.aborted) {
-      let wakeAt = pollAt;
+      let wakeAt = Infinity;
       const state = view.state();
       if (state) {
         const { lease } = state;
@@ -97,7 +88,7 @@ export async function* observeLeader(
           const expiresAt =
             observation.update(lease, clock.now()) + statedDuration(lease, fallbackSeconds);
           if (clock.now() < expiresAt) {
-            wakeAt = Math.min(wakeAt, expiresAt);
+            wakeAt = expiresAt;
             isExpiryConfirmed = false;
           } else if (isExpiryConfirmed) {
             leader = undefined;
@@ -122,18 +113,10 @@ export async function* observeLeader(
           continue;
         }
       }
-      const watchError = retryPolicy.checkWatch(view);
-      if (watchError) throw watchError;
-      await wakeup.sleep(clock, wakeAt - clock.now());
-      if (clock.now() < pollAt) continue;
-      await view.read();
-      pollAt = clock.now() + POLL_MS;
+      await wait.changed(wakeAt - clock.now());
     }
   } finally {
-    unlink();
-    unsubscribe();
-    signal.removeEventListener('abort', wakeup.wake);
-    view.stopWatch();
+    wait.stop();
   }
 }
 
@@ -160,18 +143,8 @@ export async function listCandidates(api: LeaseApi, election: string): Promise<C
   const listed = await Promise.all(
     parseRecord(read.body).holders.map(async (entry) => {
       const candidate = candidateOf(entry);
-      return candidate && (await isAlive(api, entry)) ? [candidate] : [];
+      return candidate && (await seemsAlive(api, entry)) ? [candidate] : [];
     }),
   );
   return listed.flat().sort(byPriority);
-}
-
-/**
- * Whether the candidate's session was renewed within its TTL, by the API server's clock. This is only a hint: safety
- * does not depend on it.
- */
-async function isAlive(api: LeaseApi, entry: Entry): Promise<boolean> {
-  const session = await readSession({ api }, entry.session, entry.sessionUid);
-  if (session.state !== 'present' || isKnownDead(session, entry.id)) return false;
-  return (session.renewedAgo ?? 0) <= entry.ttl * 1_000;
 }

@@ -20,15 +20,14 @@ import {
   GroupMembership,
   type Membership,
 } from './member.ts';
-import { dropDead } from './neighbors.ts';
+import { dropDead, unobservedDead } from './neighbors.ts';
 
-/** How often the group's Lease is read, in case the watch misses a change. */
-const POLL_MS = 60_000;
-/**
- * A process that only calls `follow()` multiplies its poll interval by this factor, because a group may have thousands
- * of such processes. These processes rely on the live members to remove dead members.
- */
-const FOLLOWER_POLL_FACTOR = 30;
+/** The Lease grows with the members, and each of them polls it. */
+const POLL_PER_MEMBER_MS = 250;
+/** How often a process that is no member checks whether all members have died. */
+const DEATH_CHECK_MS = 60_000;
+/** A process that only calls `follow()` checks less often by this factor, because a group may have thousands of them. */
+const FOLLOWER_CHECK_FACTOR = 30;
 
 export interface JoinOptions {
   /**
@@ -68,6 +67,8 @@ export class Group {
    * the count is above 0.
    */
   #refCount = 0;
+  /** Set while the group has users other than `follow()`. */
+  #stopPolling: (() => void) | undefined;
   #followers = 0;
   #stop: () => void = () => undefined;
 
@@ -111,7 +112,8 @@ export class Group {
   }
 
   /**
-   * The current members. A dead member is listed for up to a TTL. Sends one GET.
+   * The current members. A dead member is listed for up to a TTL. Sends one GET. A process that is no member also reads
+   * the session of one member, and all sessions if that member seems dead.
    *
    * @throws LeaseholdError as {@link Lock.status}, or `NAMESPACE_NOT_FOUND`
    */
@@ -240,7 +242,10 @@ export class Group {
       await context.api.get(name.lease, { signal }),
       this.#description,
     );
-    return outcome ? membersOf(parseRecord(outcome.body), context.deaths.isDead) : [];
+    if (!outcome) return [];
+    const record = parseRecord(outcome.body);
+    const dead = await unobservedDead(context, record);
+    return membersOf(record, (entry) => dead.has(entry) || context.deaths.isDead(entry));
   }
 
   get #description(): string {
@@ -253,6 +258,7 @@ export class Group {
     this.#refCount += 1;
     this.#followers += follows;
     if (this.#refCount === 1) this.#start();
+    this.#updatePolling();
     let inUse = true;
     return () => {
       if (!inUse) return;
@@ -260,8 +266,19 @@ export class Group {
       if (listener) this.#listeners.delete(listener);
       this.#refCount -= 1;
       this.#followers -= follows;
+      this.#updatePolling();
       if (this.#refCount === 0) this.#stop();
     };
+  }
+
+  #updatePolling(): void {
+    if (this.#refCount > this.#followers) {
+      const intervalMs = (): number => (this.knownMembers?.length ?? 0) * POLL_PER_MEMBER_MS;
+      this.#stopPolling ??= this.#target.view.expectChange(intervalMs);
+    } else {
+      this.#stopPolling?.();
+      this.#stopPolling = undefined;
+    }
   }
 
   #start(): void {
@@ -273,7 +290,7 @@ export class Group {
     view.forget();
     view.startWatch();
     const stopping = new AbortController();
-    void inBackground(context.deps.clock, () => this.#poll(stopping.signal));
+    void inBackground(context.deps.clock, () => this.#checkForDeaths(stopping.signal));
     this.#stop = () => {
       stopping.abort();
       for (const one of unsubscribe) one();
@@ -284,14 +301,12 @@ export class Group {
     };
   }
 
-  async #poll(stop: AbortSignal): Promise<void> {
-    const { view, context } = this.#target;
-    for (let poll = 1; ; poll += 1) {
-      await pause(context.deps.clock, POLL_MS, stop);
+  async #checkForDeaths(stop: AbortSignal): Promise<void> {
+    for (let check = 1; ; check += 1) {
+      await pause(this.#target.context.deps.clock, DEATH_CHECK_MS, stop);
       if (stop.aborted) return;
-      if (this.#refCount === this.#followers && poll % FOLLOWER_POLL_FACTOR > 0) continue;
-      await view.read({ signal: stop });
-      // Ignore errors: if the Lease is not a group or cannot be read, this poll removes no member.
+      if (this.#refCount === this.#followers && check % FOLLOWER_CHECK_FACTOR > 0) continue;
+      // Ignore errors: if the Lease is not a group or cannot be read, this check removes no member.
       await dropDead(this.#target, stop).catch(() => undefined);
     }
   }

@@ -1,14 +1,16 @@
 import { isLeaseholdError } from '../../util/errors.ts';
 import { soon } from '../../util/soon.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { isMember } from '../../protocol/metadata.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { recordIn, parseRecord } from '../../protocol/record.ts';
+import { recordIn, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import type { LockTarget } from '../lock/context.ts';
+import type { LockContext, LockTarget } from '../lock/context.ts';
 import { settleNow, writeSettlement } from '../lock/writes.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
+import { seemsAlive } from '../../session/seems-alive.ts';
 
 /**
  * Members form a ring, and each one watches the sessions of this many successors. So a group of n members needs 2n
@@ -179,6 +181,18 @@ export class NeighborMonitor {
   }
 }
 
+/** Returns the members that seem dead, unless it finds a live member first: that one removes the dead. */
+export async function unobservedDead(
+  { api, sessions }: LockContext,
+  { holders }: LockRecord,
+): Promise<ReadonlySet<Entry>> {
+  const [first, ...others] = holders.filter(isMember);
+  const isOwnGroup = holders.some((entry) => sessions.isCurrentEntry(entry));
+  if (!first || isOwnGroup || (await seemsAlive(api, first))) return new Set();
+  const areAlive = await Promise.all(others.map((entry) => seemsAlive(api, entry)));
+  return new Set([first, ...others.filter((_, index) => !areAlive[index])]);
+}
+
 /**
  * Removes dead members from a group that this process only observes. Normally the live members do this, but all members
  * may have died. Checks one random member first, and checks the other members only if that member is dead.
@@ -195,6 +209,6 @@ export async function dropDead(target: LockTarget, signal: AbortSignal): Promise
   if (!(await deaths.provenDeadNow(one, name.original, signal))) return;
   await Promise.all(members.map((entry) => deaths.provenDeadNow(entry, name.original, signal)));
   const settlement = settle(record, deaths.isDead);
-  // Ignore the result of the write. After a failure, the next poll retries if the dead entries are still there.
+  // Ignore the result of the write. After a failure, the next check retries if the dead entries are still there.
   if (settlement.action !== 'none') await writeSettlement(target, record, settlement);
 }

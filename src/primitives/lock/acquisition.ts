@@ -162,12 +162,12 @@ class Acquisition {
    * valid before it uses the grant.
    */
   async run(): Promise<Grant | undefined> {
-    const { context, view } = this.#target;
+    const { view } = this.#target;
     const { session } = this.#attempt;
     const signal = this.#signal;
     const wake = this.#wakeup.wake;
     const unsubscribe = view.subscribe(wake);
-    const stopExpecting = context.api.expectEvents();
+    const stopExpecting = view.expectChange(this.#scheduler.pollIntervalMs);
     session.signal.addEventListener('abort', wake);
     signal.addEventListener('abort', wake);
     // A signal that has already aborted fires no event.
@@ -186,7 +186,7 @@ class Acquisition {
       throw error;
     } finally {
       unsubscribe();
-      stopExpecting?.();
+      stopExpecting();
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
       this.#monitor.stop();

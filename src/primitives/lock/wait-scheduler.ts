@@ -1,4 +1,5 @@
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import { POLL_MS } from '../../kube/lease/wait-poller.ts';
 import { isMissing, type Failure } from '../../kube/outcome.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -6,12 +7,7 @@ import type { Wakeup } from '../../util/wakeup.ts';
 import type { LockTarget } from './context.ts';
 import { WatchFilter } from './watch-filter.ts';
 
-/**
- * The maximum interval between a waiter's reads of the lock's Lease. The reads are a fallback for a stalled watch.
- * Without them, a waiter could miss its grant and block all other waiters.
- */
-const POLL_MS = 60_000;
-const POLL_FIRST_WAITER_MS = 12_000;
+/** A waiter that misses its grant blocks all others, so the front of the queue polls most often. */
 const POLL_PER_POSITION_MS = 1_000;
 /** A waiter that receives no events reads the lock this often, because those ahead may die or never set its label. */
 const FILTERED_POLL_MS = 2_000;
@@ -30,10 +26,9 @@ const NEAR_FRONT_POSITION = 2;
  * Decides when one waiter wakes, and when it reads the lock's Lease again. It reads
  *
  * - if the cached Lease is too old to act on, and the watch does not replace it;
- * - every 2 s, while a front label filters out its events;
- * - every 12 to 60 s, in case the watch has stalled unnoticed.
+ * - every 2 s, while a front label filters out its events.
  *
- * A watch that is known to lag is the concern of the `LeaseView`, for waiters as for all its other users.
+ * A watch that lags or has died is the concern of the `LeaseView`, for waiters as for all its other users.
  */
 export class WaitScheduler {
   readonly #view: LeaseView;
@@ -44,7 +39,7 @@ export class WaitScheduler {
   #changesAtStart: number | undefined;
   /** `view.changes` when the last conflicting write was sent. */
   #changesAtConflict: number | undefined;
-  #polledAt: number;
+  #waitersAhead = 0;
   #cancelFilteredPoll: (() => void) | undefined;
   #lastAdvance: { index: number; at: number; handoff: number } | undefined;
 
@@ -54,8 +49,9 @@ export class WaitScheduler {
     this.#wakeup = wakeup;
     this.#filter = WatchFilter.of(view, this.#clock);
     this.#changesAtStart = changesAtStart;
-    this.#polledAt = this.#clock.now();
   }
+
+  readonly pollIntervalMs = (): number => POLL_MS + this.#waitersAhead * POLL_PER_POSITION_MS;
 
   /** Keeps the filter of an earlier attempt, unless the state is unknown: a filtered watch might never report it. */
   ensureWatch(): void {
@@ -90,7 +86,7 @@ export class WaitScheduler {
 
   /** Gives the watch time to deliver a Lease that is unknown or stale. */
   async waitForWatch(): Promise<void> {
-    if (!this.isStale) await this.#sleep(POLL_MS);
+    if (!this.isStale) await this.#wakeup.wait();
     else if (!this.#view.isFiltered) await this.#sleep(REREAD_MS);
   }
 
@@ -102,29 +98,20 @@ export class WaitScheduler {
     return undefined;
   }
 
-  /** Sleeps until the next change or poll, for at most `maxMs`. `index` is the queue position, from 0. */
+  /** Sleeps until the next change, for at most `maxMs`. `index` is the queue position, from 0. */
   async waitInQueue(record: LockRecord, index: number, maxMs: number): Promise<void> {
     this.#updateFilter(record, index);
     if (!this.#view.isFiltered) this.#deferEvents(index);
-    await this.#sleepOrPoll(index, maxMs);
+    this.#waitersAhead = index;
+    await this.#sleep(maxMs);
   }
 
   /** Like {@link waitInQueue}, for a waiter that may not join the queue yet. */
   async waitOutside(waitersAhead: number, maxMs: number): Promise<void> {
     this.removeFilter();
     if (waitersAhead > 0) this.#view.pauseWatch(MAX_EVENT_DELAY_MS);
-    await this.#sleepOrPoll(waitersAhead, maxMs);
-  }
-
-  async #sleepOrPoll(index: number, maxMs: number): Promise<void> {
-    const clock = this.#clock;
-    const interval = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + index * POLL_PER_POSITION_MS);
-    const pollAt = this.#polledAt + interval;
-    await this.#sleep(Math.min(maxMs, pollAt - clock.now()));
-    if (clock.now() < pollAt) return;
-    // The response wakes the waiter like an event. Awaiting it would miss the events that arrive first.
-    void this.#view.read();
-    this.#polledAt = clock.now();
+    this.#waitersAhead = waitersAhead;
+    await this.#sleep(maxMs);
   }
 
   #updateFilter(record: LockRecord, index: number): void {

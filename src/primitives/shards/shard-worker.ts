@@ -3,7 +3,6 @@ import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
 import { StopMonitor } from '../../util/stop-monitor.ts';
-import { Wakeup } from '../../util/wakeup.ts';
 import { WorkScope } from '../../util/work-scope.ts';
 import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
 import { Hold, type Held } from '../lock/held.ts';
@@ -12,6 +11,7 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { hasWaiters, recordIn } from '../../protocol/record.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 
 export interface OwnedShard {
@@ -219,14 +219,11 @@ async function untilFree(
 ): Promise<void> {
   if (signals.some(isAborted)) return;
   const view = new LeaseView(api, leaseName(lock).lease, deps);
-  const free = new AbortController();
-  view.subscribe(() => {
+  const isFree = (): boolean => {
     const state = view.state();
-    if (state && !state.lease) free.abort();
-  });
-  view.startWatch();
-  await firstAbort(free.signal, ...signals);
-  view.stopWatch();
+    return state !== undefined && !state.lease;
+  };
+  await new LeaseWait(view, deps.clock, { signals }).until(() => isFree() || undefined);
 }
 
 /** Resolves when a shard is free or a member owns it, or when `signal` aborts. */
@@ -237,18 +234,14 @@ async function untilFreeOrOwnedByMember(
   signal: AbortSignal,
 ): Promise<void> {
   const view = new LeaseView(api, leaseName(lock).lease, deps);
-  const wakeup = new Wakeup();
-  view.subscribe(wakeup.wake);
-  signal.addEventListener('abort', wakeup.wake);
-  view.startWatch();
+  const wait = new LeaseWait(view, deps.clock, { signals: [signal] });
   const mayBeHeldByNonMember = (): boolean => {
     const state = view.state();
     const holders = recordIn(state?.lease)?.holders ?? [];
     return !state || holders.some(({ session }) => !isMember(session));
   };
-  // Poll as well, because the holder may rejoin the group without any change to the lock.
-  while (!signal.aborted && mayBeHeldByNonMember()) await wakeup.sleep(deps.clock, WATCH_SLICE_MS);
-  view.stopWatch();
+  // The holder may rejoin the group without any change to the lock.
+  await wait.until(() => !mayBeHeldByNonMember() || undefined, WATCH_SLICE_MS);
 }
 
 /**

@@ -12,7 +12,7 @@ import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, type LeaseOutcome } from '../../kube/outcome.ts';
 import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
-import { Wakeup } from '../../util/wakeup.ts';
+import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { RetryPolicy, recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
 import { withDeadline, type WaitSubject, type WaitOptions } from './deadline.ts';
@@ -23,9 +23,6 @@ import {
   type ParsedState,
   type StateKind,
 } from './state-lease.ts';
-
-/** How often the Lease is read, in case the watch misses a change. */
-const POLL_MS = 60_000;
 
 export interface StateContext {
   readonly api: LeaseApi;
@@ -60,8 +57,6 @@ export class StateCell<State, Operation, Result> {
   readonly #view: LeaseView;
   readonly #writer: string;
   readonly #closing = new AbortController();
-  /** The number of calls that are watching the state. */
-  #followers = 0;
   readonly #waiting = new Deque<PendingOperation<Operation, Result>>();
   #sequence = 0;
   /** Whether the last write showed that other processes also write this state. */
@@ -85,7 +80,7 @@ export class StateCell<State, Operation, Result> {
 
   /** Whether no call is writing or watching the state. */
   get isIdle(): boolean {
-    return this.#writing === undefined && this.#followers === 0;
+    return this.#writing === undefined && !this.#view.watching;
   }
 
   status(options: StatusOptions): Promise<Status> {
@@ -165,38 +160,16 @@ export class StateCell<State, Operation, Result> {
     signal: AbortSignal,
     isDoubtful: (found: T) => boolean,
   ): Promise<T> {
-    const { clock } = this.#context.deps;
-    const wakeup = new Wakeup();
-    const over = linked([signal, this.#closing.signal]);
-    const retryPolicy = new RetryPolicy(this.#context, this.name.lease);
-    over.signal.addEventListener('abort', wakeup.wake);
-    const unsubscribe = this.#view.subscribe(wakeup.wake);
-    this.#followers += 1;
-    this.#view.startWatch();
-    let pollAt = clock.now() + POLL_MS;
-    try {
-      for (;;) {
-        this.#checkOpen(signal);
-        const found = await this.#checkCached(check);
-        if (found !== undefined) {
-          if (!isDoubtful(found)) return found;
-          const confirmed = check(await this.#readNow(signal));
-          if (confirmed !== undefined) return confirmed;
-        }
-        // Fail if the watch is rejected, because this call would otherwise wait forever.
-        const watchError = retryPolicy.checkWatch(this.#view);
-        if (watchError) throw watchError;
-        await wakeup.sleep(clock, pollAt - clock.now());
-        if (clock.now() < pollAt) continue;
-        await this.#view.read({ signal: over.signal });
-        pollAt = clock.now() + POLL_MS;
-      }
-    } finally {
-      unsubscribe();
-      over.unlink();
-      this.#followers -= 1;
-      if (this.#followers === 0) this.#view.stopWatch();
-    }
+    const wait = new LeaseWait(this.#view, this.#context.deps.clock, {
+      signals: [signal, this.#closing.signal],
+      retryPolicy: new RetryPolicy(this.#context, this.name.lease),
+    });
+    const result = await wait.until(async () => {
+      const found = await this.#checkCached(check);
+      return found !== undefined && isDoubtful(found) ? check(await this.#readNow(signal)) : found;
+    });
+    if (result === undefined) throw signal.aborted ? reasonOf(signal) : closed();
+    return result;
   }
 
   /** Like {@link submit}, with the caller's timeout and signal. */

@@ -89,9 +89,9 @@ describe('a group', () => {
     const states = observedStates(o);
     await time.settled(Promise.all(members.map((process) => join(process))));
     await time.advance(90_000);
-    // Within a minute, the observer sends two GETs: one for the group's Lease and one for the session of a member.
+    // Within a minute, the observer polls the group's Lease five times, and reads the session of a member once.
     const looks = (await world.sentWithin(60_000)).filter(({ process }) => process === 'o');
-    expect(looks.map(({ verb }) => verb)).toEqual(['get', 'get']);
+    expect(looks.map(({ verb }) => verb)).toEqual(Array(6).fill('get'));
     for (const process of members) process.crash();
     await time.advance(60_000 + 5 * TTL);
     expect(states.at(-1)?.members).toEqual([]);

@@ -48,7 +48,8 @@ describe('a candidate of higher priority', () => {
     expect(leaseOf(world).spec?.holderIdentity).toBe('b_1');
     const sent = world.requests.slice(before).filter(({ process }) => process === 'b');
     expect(sent.filter(({ verb }) => verb === 'patch')).toHaveLength(1);
-    expect(sent.filter(({ verb }) => verb === 'get').map(({ name }) => name)).toHaveLength(3);
+    // One of the reads is the poll of a waiting candidate.
+    expect(sent.filter(({ verb }) => verb === 'get').map(({ name }) => name)).toHaveLength(4);
   });
 
   it('does not preempt a leader with the same priority or with none', async () => {

@@ -388,8 +388,10 @@ describe('shards', () => {
     expect(tracker.loads().a).toBeLessThan(200);
     await tracker.expectCompleteAfter(5_000);
     const idle = (await world.sentWithin(60_000)).filter(({ name }) => !name.startsWith('a-'));
-    // Apart from session renewals, an idle member sends one request per minute: a GET of the group's Lease.
-    expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get orders.members']);
+    // Apart from session renewals, an idle member only polls the group's Lease.
+    expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(
+      Array(5).fill('get orders.members'),
+    );
     await time.settled(tracker.leave(a), 20_000);
     for (const shard of [0, 150, 299]) {
       const name = `orders.shard-${String(shard)}`;

@@ -23,7 +23,7 @@ describe('a wait for a dead process', () => {
     [
       'an election',
       (one) => one.election('x').run(work),
-      /its leader first\w* seems dead, and loses the Lease in 7\.5 s/,
+      /its leader first\w* seems dead, and loses the Lease in 8\.5 s/,
     ],
     ['a group', (one) => one.group('x').join(), SESSION],
     ['shards', (one) => one.shards('x', { count: 2 }).run(work), SESSION],

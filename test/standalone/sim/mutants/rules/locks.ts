@@ -98,15 +98,9 @@ export const locks: Rules = {
     rule: 'waits for an event, a death, or the next poll',
     without:
       'If a connection breaks silently, its watch delivers no events, and the waiter waits forever.',
-    file: 'src/primitives/lock/wait-scheduler.ts',
-    find: 'const POLL_MS = 60_000;',
-    replace: 'const POLL_MS = 1e12;',
-    also: [
-      {
-        find: 'const POLL_FIRST_WAITER_MS = 12_000;',
-        replace: 'const POLL_FIRST_WAITER_MS = 1e12;',
-      },
-    ],
+    file: 'src/kube/lease/wait-poller.ts',
+    find: 'lease.read();',
+    replace: '',
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
   'dead-are-kept': {

@@ -15,8 +15,8 @@ export const outages: Rules = {
     without:
       'Each failed call leaves a write in doubt, and retries its cleanup until the outage ends.',
     file: BREAKER,
-    find: "request.lane !== 'heartbeats' && this.outage(method)",
-    replace: 'false',
+    find: 'else if (this.outage(method))',
+    replace: 'else if (false)',
     shownBy,
   },
   'outage-is-unknown': {
@@ -132,10 +132,10 @@ export const outages: Rules = {
     shownBy,
   },
   'waiter-does-not-probe': {
-    rule: 'While requests or callers of a lock wait',
+    rule: 'While requests or callers wait',
     without: 'After an outage, a waiter with a dead watch misses its grant until it next renews.',
     file: BREAKER,
-    find: ' || this.#eventWaiters > 0',
+    find: 'this.#eventWaiters > 0 ||',
     replace: '',
     shownBy,
   },

@@ -1,0 +1,74 @@
+import { inBackground, type Clock } from '../../util/clock.ts';
+import type { LeaseApi } from './lease-api.ts';
+
+/** The shortest and the default interval between the reads of one awaited Lease. */
+export const POLL_MS = 12_000;
+const MAX_POLL_MS = 60_000;
+/** Limits the polls of a client, however many Leases it waits for. */
+const MIN_GAP_MS = 3_000;
+
+interface AwaitedLease {
+  readonly read: () => void;
+  readonly intervalMs: () => number;
+}
+
+/**
+ * Reads the Leases that a client waits for, in turn, because a dead watch looks like an unchanged Lease. After a
+ * failover one read is enough: it gets no response, and so the client replaces all of its connections and watches.
+ */
+export class WaitPoller {
+  static readonly #known = new WeakMap<LeaseApi, WaitPoller>();
+  readonly #api: LeaseApi;
+  readonly #clock: Clock;
+  readonly #polledAt = new Map<AwaitedLease, number>();
+  #cancel: (() => void) | undefined;
+
+  static of(api: LeaseApi, clock: Clock): WaitPoller {
+    const poller = WaitPoller.#known.get(api) ?? new WaitPoller(api, clock);
+    WaitPoller.#known.set(api, poller);
+    return poller;
+  }
+
+  private constructor(api: LeaseApi, clock: Clock) {
+    this.#api = api;
+    this.#clock = clock;
+  }
+
+  /** Polls the Lease, and probes for the end of an outage, until the returned function is called. */
+  add(lease: AwaitedLease): () => void {
+    const stopExpecting = this.#api.expectEvents();
+    this.#polledAt.set(lease, this.#clock.now());
+    if (this.#polledAt.size === 1) inBackground(this.#clock, () => this.#schedule(POLL_MS));
+    return () => {
+      stopExpecting?.();
+      this.#polledAt.delete(lease);
+      if (this.#polledAt.size === 0) this.#cancel?.();
+    };
+  }
+
+  #schedule(delay: number): void {
+    this.#cancel = this.#clock.schedule(delay, () => this.#poll());
+  }
+
+  #poll(): void {
+    const now = this.#clock.now();
+    const { lease, dueAt } = this.#next();
+    if (lease && dueAt <= now) {
+      this.#polledAt.set(lease, now);
+      this.#schedule(MIN_GAP_MS);
+      lease.read();
+    } else {
+      // A new wait or a shorter interval may bring the next poll forward.
+      this.#schedule(Math.min(POLL_MS, Math.ceil(dueAt - now)));
+    }
+  }
+
+  #next(): { readonly lease?: AwaitedLease; readonly dueAt: number } {
+    let next: { lease?: AwaitedLease; dueAt: number } = { dueAt: Infinity };
+    for (const [lease, polledAt] of this.#polledAt) {
+      const dueAt = polledAt + Math.min(MAX_POLL_MS, Math.max(POLL_MS, lease.intervalMs()));
+      if (dueAt < next.dueAt) next = { lease, dueAt };
+    }
+    return next;
+  }
+}
