@@ -67,7 +67,7 @@ const layers = [
 ];
 
 export default defineConfig(
-  { ignores: ['dist*/', 'node_modules/', 'examples/prisma/prisma.config.ts'] },
+  { ignores: ['dist*/', 'node_modules/'] },
   tseslint.configs.strictTypeChecked,
   {
     languageOptions: {
@@ -124,4 +124,6 @@ export default defineConfig(
       ],
     },
   },
+  // Prisma and its types are installed only when the example runs.
+  { files: ['examples/prisma/prisma.config.ts'], extends: [tseslint.configs.disableTypeChecked] },
 );
