@@ -147,13 +147,13 @@ export class LeaseView {
 
   /**
    * Declares that a caller waits for a change, until the returned function is called. The view then also sees the
-   * change if its watch has died unnoticed. Like the resync of an informer, each poll notifies the listeners.
+   * change if its watch has died unnoticed.
    *
    * @param intervalMs - lengthens the poll interval, where many processes wait for one large Lease
    */
   expectChange(intervalMs = (): number => POLL_MS): () => void {
     // This lane detects dead connections, and keeps the connection open on which a candidate takes over.
-    const read = (): void => void this.read({ lane: 'campaigns' }).then(() => this.#notify());
+    const read = (): void => void this.read({ lane: 'campaigns' });
     return WaitPoller.of(this.#api, this.#deps.clock).add({ read, intervalMs });
   }
 

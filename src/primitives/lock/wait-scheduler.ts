@@ -9,6 +9,8 @@ import { WatchFilter } from './watch-filter.ts';
 
 /** A waiter that misses its grant blocks all others, so the front of the queue polls most often. */
 const POLL_PER_POSITION_MS = 1_000;
+/** As in an informer, a waiter checks the cached Lease this often even without a change. */
+const RESYNC_MS = 60_000;
 /** A waiter that receives no events reads the lock this often, because those ahead may die or never set its label. */
 const FILTERED_POLL_MS = 2_000;
 /** The filter is removed unless a poll shows within this time that the lock has changed hands. */
@@ -86,7 +88,7 @@ export class WaitScheduler {
 
   /** Gives the watch time to deliver a Lease that is unknown or stale. */
   async waitForWatch(): Promise<void> {
-    if (!this.isStale) await this.#wakeup.wait();
+    if (!this.isStale) await this.#sleep(RESYNC_MS);
     else if (!this.#view.isFiltered) await this.#sleep(REREAD_MS);
   }
 
@@ -154,6 +156,6 @@ export class WaitScheduler {
   }
 
   #sleep(delay: number): Promise<void> {
-    return this.#wakeup.sleep(this.#clock, delay);
+    return this.#wakeup.sleep(this.#clock, Math.min(delay, RESYNC_MS));
   }
 }

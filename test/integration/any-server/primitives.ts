@@ -278,7 +278,10 @@ export function primitives(
       expect(members.map((member) => member.metadata)).toEqual(Array(100).fill(metadata));
       await first.leave();
       await last.leave();
-      expect(await a.group('crowd').members()).toHaveLength(98);
+      const keys = Object.keys((await lease('crowd'))?.metadata.annotations ?? {});
+      expect(keys.filter((key) => key.startsWith(HOLDER_PREFIX))).toHaveLength(98);
+      // The remaining members have no sessions.
+      expect(await a.group('crowd').members()).toEqual([]);
       expect(await target.cluster.request('DELETE', path)).toMatchObject({ status: 200 });
     });
   });
