@@ -202,7 +202,10 @@ describe('with a TTL of 5 minutes', () => {
     'a lost response to a %s does not hide a grant',
     async (verb) => {
       const { world, time, b, held } = await start();
-      world.injectEach((request) => on('b', verb, 'long')(request) && !request.isHedge, LOST);
+      world.injectEach(
+        (request) => on('b', verb, 'long')(request) && request.lane !== 'heartbeats',
+        LOST,
+      );
       const next = b.acquire('long');
       await time.advance(14_000);
       void held.release();
