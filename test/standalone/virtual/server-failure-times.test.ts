@@ -91,3 +91,85 @@ describe.each([9_000, 12_000, 14_900, 15_100])(
     });
   },
 );
+
+// This is the table "The TTL of a lock server" in docs/operations/control-plane.md, in seconds.
+describe.each([
+  { ttl: 15, outage: 6.5, server: 17, client: 51, both: 65 },
+  { ttl: 60, outage: 42, server: 66, client: 210, both: 270 },
+  { ttl: 300, outage: 210, server: 330, client: 1_020, both: 1_260 },
+])('lock servers with a TTL of $ttl s', ({ ttl, outage, server, client, both }) => {
+  describe.each([0.1, 0.49, 0.51, 0.8])('and a failure %f TTLs after a grant', (fraction) => {
+    async function beforeFailure() {
+      const world = await withHolder({ ttl });
+      await world.time.advance(fraction * ttl * 1_000);
+      await world.serveFor('second', 1_500, { ttl });
+      const secondsUntilGrant = async (lock: string): Promise<number> => {
+        const from = world.time.now;
+        await world.time.settled(acquire(world.b, lock), 5 * ttl * 1_000);
+        return (world.time.now - from) / 1_000;
+      };
+      return Object.assign(world, { secondsUntilGrant });
+    }
+
+    it(`keep their partitions through an outage of the API server of ${String(outage)} s`, async () => {
+      const { time, controlPlane, a, held } = await beforeFailure();
+      for (const one of controlPlane.servers) one.stop();
+      await time.advance(outage * 1_000);
+      await time.settled(acquire(a, FREE_LOCK), 100);
+      expect(held.valid).toBe(true);
+    });
+
+    it(`grant free locks within ${String(server)} s after the loss of a server`, async () => {
+      const { first, held, secondsUntilGrant } = await beforeFailure();
+      first.process.crash();
+      expectBetween(await secondsUntilGrant(FREE_LOCK), ttl / 2, server);
+      expect(held.valid).toBe(true);
+    });
+
+    it(`free the lock of a lost client within ${String(client)} s`, async () => {
+      const { a, secondsUntilGrant } = await beforeFailure();
+      a.crash();
+      expect(await secondsUntilGrant(FREE_LOCK)).toBeLessThan(1);
+      expectBetween(await secondsUntilGrant(LOCK), 2 * ttl, client);
+    });
+
+    it(`grant free locks within ${String(both)} s after the loss of a server and a client`, async () => {
+      const { first, a, secondsUntilGrant } = await beforeFailure();
+      first.process.crash();
+      a.crash();
+      expectBetween(await secondsUntilGrant(FREE_LOCK), 3 * ttl, both);
+      expect(await secondsUntilGrant(LOCK)).toBeLessThan(1);
+    });
+
+    it('grant free locks within seconds once the sessions of both are revoked', async () => {
+      const { world, first, a, secondsUntilGrant } = await beforeFailure();
+      a.crash();
+      world.crash(first);
+      await world.time.advance(5_000);
+      world.revokeSessions(a);
+      expect(await secondsUntilGrant(FREE_LOCK)).toBeLessThan(5);
+    });
+  });
+});
+
+it.each([
+  { restarts: 1, min: 900_000, max: 920_000 },
+  { restarts: 2, min: 45_000, max: 65_000 },
+])(
+  'a lost node blocks free locks for up to $max ms after $restarts restarts that lower the TTL from 5 minutes to 15 s',
+  async ({ restarts, min, max }) => {
+    const { world, time, first, a, b } = await withHolder({ ttl: 300 });
+    let owner = first;
+    for (let restart = 0; restart < restarts; restart += 1) {
+      owner.handOver();
+      owner = await world.serveFor(`restart${String(restart)}`, 910_000, DEFAULT_TTL);
+    }
+    await world.acquireAndRelease(acquire(a, FREE_LOCK));
+    owner.process.crash();
+    a.crash();
+    world.serve('last', DEFAULT_TTL);
+    const from = time.now;
+    await time.settled(acquire(b, FREE_LOCK), 2 * max);
+    expectBetween(time.now - from, min, max);
+  },
+);
