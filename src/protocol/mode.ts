@@ -14,7 +14,9 @@ export function mayHoldBeside(
   if (entry.version > FORMAT_VERSION) return false;
   if (isPausedFor(entry, resized)) return false;
   const isAlike = (other: Entry): boolean =>
-    other.version <= FORMAT_VERSION && other.mode === entry.mode && other.of === entry.of;
+    other.version <= FORMAT_VERSION &&
+    other.mode === entry.mode &&
+    hasSameLimit(other, entry, resized);
   if (entry.mode === 'shared') return holders.every(isAlike);
   if (entry.mode !== 'permit') return holders.length === 0;
   if (exceedsOwnLimit([...holders, entry], resized)) return false;
@@ -41,15 +43,25 @@ export function isPausedFor(entry: Entry, resized: PermitsOverride | undefined):
 
 /**
  * Whether the caller's settings conflict with an existing entry of the lock. They conflict if only one side uses the
- * lock as a semaphore, or if the numbers of permits differ.
+ * lock as a semaphore, or if their limits differ.
  */
 export function contradicts(
   wanted: { readonly mode: Mode; readonly of?: number | undefined },
   entry: Entry,
+  resized: PermitsOverride | undefined,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;
   if (wanted.mode !== 'permit' && entry.mode !== 'permit') return false;
-  return entry.mode !== wanted.mode || entry.of !== wanted.of;
+  return entry.mode !== wanted.mode || !hasSameLimit(entry, { of: wanted.of }, resized);
+}
+
+/** After a resize, the old and the new number of permits mean the same limit, so a rollout can mix them. */
+export function hasSameLimit(
+  a: Pick<Entry, 'of'>,
+  b: Pick<Entry, 'of'>,
+  resized: PermitsOverride | undefined,
+): boolean {
+  return limitOf(a, resized) === limitOf(b, resized);
 }
 
 /** The effective number of permits for this entry, taking a resize into account. */

@@ -1,5 +1,5 @@
 import type { Entry } from '../../protocol/entry.ts';
-import { contradicts, limitOf, weightOf } from '../../protocol/mode.ts';
+import { contradicts, hasSameLimit, limitOf, weightOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { freePlaces } from '../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
@@ -78,7 +78,7 @@ function disagreement(lock: PodLockState): PodLockProblem | undefined {
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
   // Pods of different modes take turns by design, such as backups with permits and an exclusive prune.
   const disagrees = ({ request }: WaitingPod, entry: Entry): boolean =>
-    contradicts(request, entry) &&
+    contradicts(request, entry, lock.record?.resized) &&
     (!podOfEntry(entry) || (request.mode === entry.mode && !isAligned));
   const keyOf = (entry: Entry): string =>
     `${podOfEntry(entry) ? 'pod' : 'process'} ${permits(entry.of)}`;
@@ -140,6 +140,9 @@ function notQueued(lock: PodLockState, now: number): PodLockProblem | undefined 
 
 function couldShare(lock: PodLockState, { request }: WaitingPod): boolean {
   const entries = entriesOf(lock);
-  if (!entries.every(({ mode, of }) => mode === request.mode && of === request.of)) return false;
-  return request.mode === 'shared' || weightOf(entries) < limitOf(request, lock.record?.resized);
+  const resized = lock.record?.resized;
+  const isAlike = (entry: Entry): boolean =>
+    entry.mode === request.mode && hasSameLimit(entry, request, resized);
+  if (!entries.every(isAlike)) return false;
+  return request.mode === 'shared' || weightOf(entries) < limitOf(request, resized);
 }

@@ -1,6 +1,6 @@
 import type { Entry } from '../../protocol/entry.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { contradicts } from '../../protocol/mode.ts';
+import { contradicts, limitOf } from '../../protocol/mode.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 import { podName } from './held-by.ts';
@@ -14,9 +14,9 @@ export function hasConflictingSpec({ spec, context }: LockTarget, record: LockRe
 }
 
 /**
- * Throws `PERMITS_DISAGREE` if a live process uses this Lease with another number of permits, or as another kind of
+ * Throws `PERMITS_DISAGREE` if a live process uses this Lease with another limit of permits, or as another kind of
  * lock. Ignores the entries of dead processes, such as those from before a rolling update, because they will expire.
- * Reads the Lease again before throwing, in case the entry was removed meanwhile.
+ * Reads the Lease again before throwing, in case the entry was removed or the semaphore was resized meanwhile.
  */
 export async function checkNoConflictingSpec(
   { spec, context, name, view }: LockTarget,
@@ -26,21 +26,20 @@ export async function checkNoConflictingSpec(
   for (const entry of conflictingEntries(record, spec, context.deaths.isDead)) {
     if (!(await context.deaths.seemsAlive(entry, signal))) continue;
     const read = await view.read({ signal });
-    if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
+    if (read.kind !== 'done') continue;
+    const current = parseRecord(read.body);
+    const conflicts = conflictingEntries(current, spec, context.deaths.isDead);
+    if (!conflicts.some(({ id }) => id === entry.id)) continue;
     // A lock that became a single permit would run beside the other holders.
     const remedy =
       spec.mode === entry.mode
-        ? 'use the same number of permits in all programs (leasehold resize changes it for all)'
+        ? 'use the same number of permits in all programs (for a rollout, first run leasehold resize with --permits NEW --stated OLD)'
         : 'use the semaphore in all programs, all of its permits for work that must run alone';
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `the name ${name.original} refers to ${describeSpec(spec)} here, but to ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: ${remedy}, and different names for different locks`,
+      `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${podName(entry) ?? `session ${entry.session}`}: ${remedy}, and different names for different locks`,
     );
   }
-}
-
-function isIn({ holders, queue }: LockRecord, { id }: Entry): boolean {
-  return [...holders, ...queue].some((entry) => entry.id === id);
 }
 
 function conflictingEntries(
@@ -49,15 +48,15 @@ function conflictingEntries(
   isDead: (entry: Entry) => boolean,
 ): Entry[] {
   const all = [...record.holders, ...record.queue];
-  return all.filter((entry) => contradicts(spec, entry) && !isDead(entry));
+  return all.filter((entry) => contradicts(spec, entry, record.resized) && !isDead(entry));
 }
 
-function describeSpec({
-  mode,
-  of,
-}: {
-  readonly mode: string;
-  readonly of?: number | undefined;
-}): string {
-  return mode === 'permit' ? `a semaphore of ${String(of)} permits` : 'a lock';
+function describeSpec(
+  { mode, of }: { readonly mode: string; readonly of?: number | undefined },
+  { resized }: LockRecord,
+): string {
+  if (mode !== 'permit') return 'a lock';
+  const limit = limitOf({ of }, resized);
+  const note = limit === of ? '' : ` (resized to ${String(limit)})`;
+  return `a semaphore of ${String(of)} permits${note}`;
 }

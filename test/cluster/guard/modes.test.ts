@@ -328,6 +328,30 @@ describe('the permit limit of a semaphore', () => {
     accepted(await put(thief, again, grantTo(again, third)));
   });
 
+  test.for([
+    { stated: 4, limit: 6, first: 4, second: 6 },
+    { stated: 4, limit: 6, first: 6, second: 4 },
+    { stated: 6, limit: 4, first: 4, second: 6 },
+    { stated: 6, limit: 4, first: 6, second: 4 },
+  ])(
+    'is shared by holders that state $first and $second after a resize to $limit',
+    async ({ stated, limit, first, second }) => {
+      const [held, fitting, tooLarge, unrelated] = await attempts(
+        [victim, permits(3, first)],
+        [thief, permits(limit - 3, second)],
+        [thief, permits(limit - 2, second)],
+        [thief, permits(1, 5)],
+      );
+      const created = await createLockWith([held]);
+      const five = await resized(created, `limit=5 stated=${String(stated)}`);
+      await expectRejectedBy('exclusive', thief, five, grantTo(five, fitting));
+      const locked = await resized(five, `limit=${String(limit)} stated=${String(stated)}`);
+      await expectRejectedBy('permits', thief, locked, grantTo(locked, tooLarge));
+      await expectRejectedBy('exclusive', thief, locked, grantTo(locked, unrelated));
+      accepted(await put(thief, locked, grantTo(locked, fitting)));
+    },
+  );
+
   test("is ignored if its annotation is malformed, or if the annotation's `stated` count differs from the holders' count", async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await createLockWith([held]);

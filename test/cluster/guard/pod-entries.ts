@@ -313,8 +313,17 @@ function entryTests(): void {
     const annotations = Object.fromEntries(waiters.map((one) => [queueKey(one), text]));
     locked = await guarded.force({ metadata: { annotations } }, locked.metadata.name);
     accepted(await settler.send('PUT', `${locked.metadata.name}?dryRun=All`, settled(locked)));
+    // During a rollout, the guard compares each holder with two numbers of permits.
+    const old = text.replace('of=1000000', 'of=999999');
+    const rollout = {
+      ...Object.fromEntries(waiters.map((one) => [queueKey(one), old])),
+      'leasehold.dev/permits': 'limit=1000000 stated=999999',
+    };
+    locked = await guarded.force({ metadata: { annotations: rollout } }, locked.metadata.name);
     locked = accepted(await replace(thief, settled(locked)));
     expect(parseRecord(locked).holders).toHaveLength(128);
+    const undone = { 'leasehold.dev/permits': null };
+    locked = await guarded.force({ metadata: { annotations: undone } }, locked.metadata.name);
     locked = accepted(await replace(thief, settled(locked, 'w-0')));
     accepted(await settler.send('DELETE', locked.metadata.name));
   });

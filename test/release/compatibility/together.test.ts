@@ -30,6 +30,24 @@ it('processes of the current and the released version alternate as lock holders 
   }
 });
 
+it('a process with a new number of permits shares the resized limit with a released process', async () => {
+  const [old, next, last] = await Promise.all([
+    cluster.join('released', 'four'),
+    cluster.join('current', 'six'),
+    cluster.join('current', 'six-too'),
+  ]);
+  await old.call('permits', 'gpus', 3, 4);
+  await old.call('resize', 'gpus', 6, 4);
+  await next.call('permits', 'gpus', 3, 6);
+  const seventh = last.call('permits', 'gpus', 1, 6);
+  await last.call('waits', 'gpus');
+  await old.call('release', 'gpus');
+  await seventh;
+  await expect(old.call('permits', 'gpus', 1, 4)).rejects.toThrow(/6 permits/);
+  await Promise.all([next, last].map((one) => one.call('release', 'gpus')));
+  await next.call('resize', 'gpus', 4, 4);
+});
+
 describe.for(BOTH_WAYS)(
   'a process of the %s version and a process of the %s version',
   ([first, second]) => {

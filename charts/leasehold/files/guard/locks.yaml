@@ -164,6 +164,12 @@ spec:
       expression: >-
         variables.of == '' ? 0 : variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=' + variables.of + '$') && int(variables.of) <= 1000000
         ? int(variables.resized.split(' ')[0].substring(6)) : int(variables.of)
+    # After a resize, the old and the new number mean the same limit. This is the one that the first holder does not state.
+    - name: equivalentOf
+      expression: >-
+        ' of=' + (variables.resized.matches('^limit=[0-9]{1,7} stated=([1-9][0-9]{0,5}|1000000)$') && int(variables.of) <= 1000000
+        && int(variables.resized.split(' ')[0].substring(6)) == int(variables.of)
+        ? variables.resized.split('=')[2] : string(variables.limit)) + ' '
     # Of this write: the API server stamps the entry of whoever changes spec.renewTime.
     - name: stamps
       expression: >-
@@ -339,7 +345,7 @@ spec:
     - expression: >-
         variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split(' mode=').size() == 2)
         && (variables.company.all(text, text.contains(' mode=shared '))
-        || (variables.permits && variables.company.all(text, text.contains(' of=' + variables.of + ' ')))))
+        || (variables.permits && variables.company.all(text, text.contains(' of=' + variables.of + ' ') || text.contains(variables.equivalentOf)))))
       reason: Forbidden
       message: 'leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a semaphore with the same limit'
     - expression: >-

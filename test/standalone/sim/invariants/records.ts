@@ -112,10 +112,11 @@ function joinedDuringHandover(
 function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized']): boolean {
   const [first] = holders;
   if (!first || holders.length === 1) return true;
-  if (holders.some(({ mode, of }) => mode !== first.mode || of !== first.of)) return false;
+  const limitFor = ({ of = 0 }: Entry): number => (resized?.stated === of ? resized.limit : of);
+  const limit = limitFor(first);
+  if (holders.some((one) => one.mode !== first.mode || limitFor(one) !== limit)) return false;
   if (first.mode === 'shared') return true;
   const sum = holders.reduce((total, { weight }) => total + weight, 0);
-  const limit = resized && resized.stated === first.of ? resized.limit : (first.of ?? 0);
   return first.mode === 'permit' && sum <= limit;
 }
 

@@ -11,15 +11,15 @@ export const modes: Rules = {
     shownBy: { scenario: 'readers', seeds: [1, 20], breaks: ['two-holders'] },
   },
   'permits-of-two-sizes': {
-    rule: '`permit` entries with the same `of` hold together',
+    rule: '`permit` entries with the same limit hold together',
     without: 'Programs that state different numbers of permits hold more than either allows.',
     file: 'src/protocol/mode.ts',
-    find: '&& other.of === entry.of',
+    find: '&& hasSameLimit(other, entry, resized)',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
   },
   'permits-not-counted': {
-    rule: 'hold together while their weights add up to `of` at most',
+    rule: 'hold together while their weights add up to that limit at most',
     without: 'Permits are granted although none are left.',
     file: 'src/protocol/mode.ts',
     find: 'weightOf([...holders, entry])',
@@ -33,6 +33,14 @@ export const modes: Rules = {
     find: 'resized && resized.stated === of ? resized.limit : (of ?? 0)',
     replace: 'of ?? 0',
     shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+  },
+  'rollout-disagrees': {
+    rule: 'Entries whose `of` equals `limit` have the same limit, so they share these permits',
+    without: 'Calls fail while a rollout changes the number of permits.',
+    file: 'src/protocol/mode.ts',
+    find: 'limitOf(a, resized) === limitOf(b, resized)',
+    replace: 'a.of === b.of',
+    shownBy: { test: 'test/standalone/virtual/permits-rollout.test.ts' },
   },
   'pause-ignored': {
     rule: 'While the limit is 0, settle grants the lock to no entry of any mode',
@@ -92,7 +100,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
   'disagreement-is-not-told': {
-    rule: 'A client fails instead of joining if it and a live entry state different `of`',
+    rule: 'A client fails instead of joining if it and a live entry have different limits',
     without:
       'Programs that state different numbers of permits exclude each other, and get no error.',
     file: 'src/primitives/lock/spec-conflict.ts',

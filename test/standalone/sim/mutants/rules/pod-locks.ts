@@ -64,7 +64,7 @@ export const podLocks: Rules = {
     rule: 'A Pod that disagrees with a process about the permits stays outside',
     without: "The Pod's entry makes the application's lock calls fail.",
     file: ENQUEUE,
-    find: '!contradicts(pod.request, entry)',
+    find: '!contradicts(pod.request, entry, record?.resized)',
     replace: 'true',
     shownBy: HOLD_TESTS,
   },
