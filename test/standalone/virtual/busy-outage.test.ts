@@ -203,7 +203,7 @@ describe('with a TTL of 5 minutes', () => {
     async (verb) => {
       const { world, time, b, held } = await start();
       world.injectEach(
-        (request) => on('b', verb, 'long')(request) && request.lane !== 'heartbeats',
+        (request) => on('b', verb, 'long')(request) && (verb === 'get' || !request.lane),
         LOST,
       );
       const next = b.acquire('long');
