@@ -31,6 +31,9 @@ const STUCK_EFFECTS = {
   },
 } as const;
 
+const STOPPED_RUN_REMEDY =
+  '. The run is not retried: if its work is incomplete, trigger the job. With the option retries, another process repeats a stopped run';
+
 const STUCK_REMEDY =
   'make the callback return when its signal aborts, and wait for that with untilAborted(signal); see docs/guides/stopping-work.md';
 
@@ -138,7 +141,7 @@ const LINES = {
     exiting: (event) =>
       `exiting because of exitOnStuckWork, as ${stuckText(event)}: ${STUCK_REMEDY}`,
     'run-failed': (event) =>
-      `the run of job ${event.schedule} for ${event.tick} ended (${event.outcome}): ${event.error}`,
+      `the run of job ${event.schedule} for ${event.tick} ended (${event.outcome}): ${event.error}${event.outcome === 'stopped' ? STOPPED_RUN_REMEDY : ''}`,
     'membership-lost': (event) => `lost the membership of group ${event.group}: ${event.reason}`,
     'shard-failed': (event) =>
       `shard ${String(event.shard)} of shard set ${event.shards} failed, and starts again in ${seconds(event.retryInMs)}: ${event.error}`,

@@ -1,17 +1,21 @@
 import { unlessThrown } from '../util/errors.ts';
 import { MAX_START_DELAY_MS, nextTry } from '../protocol/pending-run.ts';
 import { isPaused, type LastRun, type ScheduleRecord } from '../protocol/schedule.ts';
+import { currentPlan } from '../protocol/schedule-change.ts';
 import { ticksOf } from '../protocol/ticks.ts';
 
 /** The fields of a schedule that determine whether its job has a problem. */
-export interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
+export interface Job extends Pick<
+  ScheduleRecord,
+  'plan' | 'run' | 'last' | 'earlier' | 'pausing' | 'change'
+> {
   /** When the job's Lease was created, as Unix time in ms. */
   readonly createdAt: number | undefined;
 }
 
 /**
  * A problem of a scheduled job. `late`: a run is due, but no process has started it. `paused`: a due run was skipped
- * because the job is paused. `failing`: the last run failed and has no retry left.
+ * because the job is paused. `failing`: the last run did not succeed, and has no retry left.
  */
 export interface JobProblem {
   readonly kind: 'late' | 'paused' | 'failing';
@@ -34,7 +38,7 @@ export interface UpcomingProblem extends JobProblem {
 export function upcomingProblems(job: Job): UpcomingProblem[] {
   const due = dueTick(job);
   const kind = isPaused(job) ? 'paused' : 'late';
-  const failed = kind === 'paused' ? undefined : failedSince(job);
+  const failed = kind === 'paused' ? undefined : (failedSince(job) ?? presumedLostAt(job));
   return [
     ...(due === undefined ? [] : [{ kind, since: due, from: due + MAX_START_DELAY_MS } as const]),
     ...(failed === undefined ? [] : [{ kind: 'failing', since: failed, from: failed } as const]),
@@ -42,12 +46,16 @@ export function upcomingProblems(job: Job): UpcomingProblem[] {
 }
 
 /** The next scheduled time (tick) for which no process has started a run. It may be in the past or in the future. */
-function dueTick({ plan, run, last, pausing, createdAt }: Job): number | undefined {
+function dueTick(job: Job): number | undefined {
+  const { run, last, pausing, createdAt, change } = job;
+  const plan = currentPlan(job);
   const latest = run ?? last;
   // Ticks that were skipped during a pause are not run later, so count from the time of the last pause or resume.
   const changed = pausing?.until ?? pausing?.since;
   const begins = latest ? latest.began + (plan?.atLeast ?? 0) : createdAt;
-  const known = [latest?.tick, endOf(run, last), begins, changed].filter((at) => at !== undefined);
+  const known = [latest?.tick, endOf(run, last), begins, changed, change?.since].filter(
+    (at) => at !== undefined,
+  );
   if (!plan || known.length === 0) return undefined;
   // `ticksOf()` throws if a manual edit has made the stored schedule invalid.
   return unlessThrown(() => ticksOf(plan).next(Math.max(...known)));
@@ -65,19 +73,29 @@ function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | 
  * Returns the end time of the first run in the current series of failures. All tries of a tick count as one failure. If
  * only one tick has failed and can still be retried, returns the deadline for that retry instead.
  */
-function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {
+function failedSince({ plan, run, last, earlier, pausing }: Job): number | undefined {
   if (!plan || !last) return undefined;
   const runs = [last, ...earlier];
-  const good = runs.findIndex(({ outcome }) => outcome === 'done' || outcome === 'stopped');
+  const good = runs.findIndex(({ outcome }) => outcome === 'done');
   const first = runs.slice(0, good === -1 ? undefined : good).at(-1);
   if (!first) return undefined;
   // If only one tick has failed, the job does not count as failing while that tick can still be retried.
+  if (first.tick === run?.tick) return undefined;
   const again = first.tick === last.tick && nextTry({ run: undefined, last, pausing }, plan);
   return again ? again.until : (first.ended ?? first.began);
 }
 
+/** The time after which a run without an outcome has evidently lost its process, and can no longer be retried. */
+export function presumedLostAt(job: Job): number | undefined {
+  const { plan, run } = job;
+  if (!plan || !run) return undefined;
+  return Math.max(run.began + run.atMost + MAX_START_DELAY_MS, nextTry(job, plan)?.until ?? 0);
+}
+
 /** Counts the scheduled times since the job was paused, up to `max`. */
-export function skippedTicks({ plan, pausing }: Job, at: number, max: number): number {
+export function skippedTicks(job: Job, at: number, max: number): number {
+  const { pausing } = job;
+  const plan = currentPlan(job);
   if (!plan || pausing?.since === undefined) return 0;
   if (plan.every !== undefined) {
     const skipped = Math.floor(at / plan.every) - Math.floor(pausing.since / plan.every);

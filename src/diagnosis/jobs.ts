@@ -1,6 +1,6 @@
 import { isPaused } from '../protocol/schedule.ts';
 import { durationText } from '../util/text.ts';
-import { upcomingProblems, type Job, type JobProblem } from './job-timing.ts';
+import { presumedLostAt, upcomingProblems, type Job, type JobProblem } from './job-timing.ts';
 import type { Problem } from './problem.ts';
 
 interface ObservedJob extends Job {
@@ -23,6 +23,7 @@ export function diagnoseJob(job: ObservedJob, now: number): ScheduleProblem[] {
   const current = upcomingProblems(job).filter(({ from }) => now > from);
   if (current.length === 0 && isPaused(job))
     return [{ kind: 'paused', severity: 'info', ...paused(job) }];
+  const failing = now > (presumedLostAt(job) ?? Infinity) ? unfinished : failed;
   return current.map(({ kind, since }) => ({
     kind,
     severity: 'warning',
@@ -58,15 +59,36 @@ function paused({ name, namespace, pausing }: ObservedJob, duration?: string): E
   };
 }
 
-function failing({ name, namespace, last }: ObservedJob): Explanation {
+function failed(job: ObservedJob): Explanation {
+  const { name, last } = job;
   return {
     cause: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not retried`,
-    remedy: [
-      { text: `find the reason in the log of ${last?.process ?? 'its process'}` },
-      {
-        text: 'when the cause is fixed, run the job',
-        command: ['leasehold', 'trigger', name, '-n', namespace],
-      },
-    ],
+    remedy:
+      last?.outcome === 'stopped'
+        ? [
+            {
+              text: 'set or raise the option retries, so that another process repeats a stopped run',
+            },
+            { text: 'if the work is incomplete, run the job', command: triggerCommand(job) },
+          ]
+        : fixAndTrigger(job, last?.process),
   };
+}
+
+function unfinished(job: ObservedJob): Explanation {
+  return {
+    cause: `the last run of job ${job.name} has no outcome after atMost, and is not retried: its process has probably died`,
+    remedy: fixAndTrigger(job, job.run?.process),
+  };
+}
+
+function fixAndTrigger(job: ObservedJob, process = 'its process'): Problem['remedy'] {
+  return [
+    { text: `find the reason in the log of ${process}` },
+    { text: 'when the cause is fixed, run the job', command: triggerCommand(job) },
+  ];
+}
+
+function triggerCommand({ name, namespace }: ObservedJob) {
+  return ['leasehold', 'trigger', name, '-n', namespace] as const;
 }

@@ -72,7 +72,7 @@ export type OtherFacts = ReturnType<typeof otherFacts>;
 export interface ScheduleFacts
   extends
     LeaseIdentity,
-    Pick<ScheduleRecord, 'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
+    Pick<ScheduleRecord, 'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing' | 'change'> {
   readonly kind: 'schedule';
   /** The error message, if the schedule cannot be parsed. */
   readonly unreadable: string | undefined;
@@ -139,12 +139,13 @@ function lockFacts(lease: Lease, identified: LeaseIdentity): LockFacts {
 function scheduleFacts(lease: Lease, identified: LeaseIdentity): ScheduleFacts {
   const facts = { kind: 'schedule', ...identified } as const;
   try {
-    const { createdAt, plan, run, last, earlier, pausing, isNewer } = parseSchedule(lease);
+    const { createdAt, plan, run, last, earlier, pausing, change, isNewer } = parseSchedule(lease);
     const unreadable = isNewer ? 'a newer version of leasehold has written it' : undefined;
-    return { ...facts, createdAt, plan, run, last, earlier, pausing, unreadable };
+    return { ...facts, createdAt, plan, run, last, earlier, pausing, change, unreadable };
   } catch (error) {
     const nothing = { createdAt: undefined, plan: undefined, run: undefined, last: undefined };
-    return { ...facts, ...nothing, earlier: [], pausing: undefined, unreadable: textOf(error) };
+    const noExtras = { earlier: [], pausing: undefined, change: undefined };
+    return { ...facts, ...nothing, ...noExtras, unreadable: textOf(error) };
   }
 }
 

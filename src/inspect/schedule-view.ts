@@ -1,5 +1,6 @@
 import { unlessThrown } from '../util/errors.ts';
-import { entryOf, isPaused, type LastRun, type RunEntry } from '../protocol/schedule.ts';
+import { entryOf, isPaused, type LastRun, type Plan, type RunEntry } from '../protocol/schedule.ts';
+import { currentPlan } from '../protocol/schedule-change.ts';
 import { ticksOf } from '../protocol/ticks.ts';
 import type { ScheduleFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -9,9 +10,10 @@ import type { LastRunView, RunView, ScheduleView } from './views.ts';
 const MAX_DATE_MS = 8.64e15;
 
 export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot): ScheduleView {
-  const { namespace, name, lease, plan, run, last, earlier, unreadable } = facts;
+  const { namespace, name, lease, run, last, earlier, unreadable } = facts;
+  const plan = currentPlan(facts);
   const running = run ? runView(namespace, run, snapshot) : null;
-  const next = nextTick(facts, snapshot.at);
+  const next = nextTick(plan, snapshot.at);
   const lastRuns = [...(last ? [last] : []), ...earlier].map((one) => lastView(one, snapshot));
   return {
     kind: 'Schedule',
@@ -95,7 +97,7 @@ function lastView(last: LastRun, snapshot: Snapshot): LastRunView {
  * Returns when the job is next due. Returns undefined if the Lease has no schedule, or if a manually edited schedule is
  * never due.
  */
-function nextTick({ plan }: ScheduleFacts, at: number): number | undefined {
+function nextTick(plan: Plan | undefined, at: number): number | undefined {
   if (!plan || (plan.every ?? 1) <= 0) return undefined;
   const next = unlessThrown(() => ticksOf(plan).next(at)) ?? Infinity;
   return next <= MAX_DATE_MS ? next : undefined;

@@ -2,10 +2,13 @@ import {
   isPaused,
   lastBegan,
   lastTick,
+  type LastRun,
   type Plan,
+  type RunEntry,
   type ScheduleRecord,
   type Try,
 } from './schedule.ts';
+import type { Ticks } from './ticks.ts';
 
 /**
  * How late a run may start after its scheduled time or manual trigger. The limit does not apply to scheduled runs of a
@@ -17,6 +20,8 @@ export const MAX_START_DELAY_MS = 60_000;
  * smallest allowed `atMost`.
  */
 const MIN_TRY_MS = 1_000;
+/** How long the proof of a crash can take: a new process suspects it after two TTLs, and observes the session for one. */
+const MAX_DETECTION_TTLS = 3;
 
 /** The fields of a schedule that determine whether a run is retried. */
 type RetryFields = Pick<ScheduleRecord, 'run' | 'last' | 'pausing'>;
@@ -30,6 +35,16 @@ export interface PendingRun extends Try {
   readonly until: number;
   /** The time by which the run must end, even if its `atMost` has not passed yet. */
   readonly ends: number;
+}
+
+/** Whether it is neither too early nor too late for the run, and no later tick is due. */
+export function isDue({ tick, until }: PendingRun, ticks: Ticks, now: number): boolean {
+  return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
+}
+
+/** How late a run may start. After an unfinished run, this includes the TTL that it takes to prove its process dead. */
+export function maxStartDelay({ run }: ScheduleRecord): number {
+  return MAX_START_DELAY_MS + (run?.ttl ?? 0) * 1_000;
 }
 
 /**
@@ -54,7 +69,7 @@ export function firstTry(
     // case.
     notBefore:
       plan.atLeast === 0 || began === undefined ? -Infinity : Math.min(began, now) + plan.atLeast,
-    until: plan.catchUp === 'skip' ? tick + MAX_START_DELAY_MS : Infinity,
+    until: plan.catchUp === 'skip' ? tick + maxStartDelay(record) : Infinity,
     ends: Infinity,
   };
 }
@@ -78,26 +93,36 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   if (!run && (last?.outcome === 'done' || last?.outcome === 'timed-out')) return undefined;
   const { tick, tryNumber, retries, request, began } = before;
   if (tryNumber > Math.min(retries, plan.retries)) return undefined;
-  const firstBegan = before.firstBegan ?? began;
+  const window = 'outcome' in before ? windowAfterEnd(before, plan) : windowAfterCrash(before);
+  const notBefore = Math.max(window.notBefore, began + plan.atLeast, tick);
+  if (notBefore >= window.until) return undefined;
+  return { ...window, tick, tryNumber: tryNumber + 1, retries, request, notBefore };
+}
+
+type RetryWindow = Pick<PendingRun, 'firstBegan' | 'notBefore' | 'until' | 'ends'>;
+
+/** `atMost` starts again after a lost try, because detecting the loss may have used up all of it. */
+const NEW_TIME_LIMIT = { firstBegan: undefined, ends: Infinity };
+
+function windowAfterCrash({ began, atMost, ttl }: RunEntry): RetryWindow {
+  const ttlMs = ttl * 1_000;
+  const until = began + atMost + MAX_DETECTION_TTLS * ttlMs;
+  // The delay spares the other processes any request during a short run.
+  return { ...NEW_TIME_LIMIT, notBefore: began + Math.ceil(ttlMs / 3), until };
+}
+
+function windowAfterEnd(last: LastRun, plan: Plan): RetryWindow {
+  const { outcome, tryNumber, began, ended = began, firstBegan = began } = last;
   const ends = firstBegan + plan.atMost;
-  const until = ends - MIN_TRY_MS;
-  // A failed run is retried after the backoff. A run with the outcome `stopped` or `lost` needs no backoff. For an
-  // unfinished run, wait one TTL from its start before checking whether its process is dead.
-  const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
-  const pause = run ? run.ttl * 1_000 : afterFailure;
-  const endedAt = run ? began : (last?.ended ?? began);
-  const notBefore = Math.max(endedAt + pause, began + plan.atLeast, tick);
-  if (notBefore >= until) return undefined;
-  return {
-    tick,
-    tryNumber: tryNumber + 1,
-    retries,
-    firstBegan,
-    request,
-    notBefore,
-    until,
-    ends,
-  };
+  if (outcome === 'lost') {
+    return {
+      ...NEW_TIME_LIMIT,
+      notBefore: ended,
+      until: Math.max(ends, ended + MAX_START_DELAY_MS),
+    };
+  }
+  const backoff = outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
+  return { firstBegan, ends, notBefore: ended + backoff, until: ends - MIN_TRY_MS };
 }
 
 /**
@@ -110,7 +135,7 @@ export function requestedRun(
   now: number,
 ): PendingRun | undefined {
   const { request } = record;
-  if (!request || now - request.at > MAX_START_DELAY_MS) return undefined;
+  if (!request || now - request.at > maxStartDelay(record)) return undefined;
   const notBefore = (lastTick(record) ?? -Infinity) + 1;
   return {
     tick: Math.floor(Math.max(now, notBefore)),
@@ -119,7 +144,7 @@ export function requestedRun(
     firstBegan: undefined,
     request: request.id,
     notBefore,
-    until: request.at + MAX_START_DELAY_MS,
+    until: request.at + maxStartDelay(record),
     ends: Infinity,
   };
 }

@@ -2,6 +2,7 @@ import { annotated, microTime, type Lease } from './lease.ts';
 import { newMetadata, type LeaseName } from './lease-name.ts';
 import { NEVER_EXPIRES } from './record.ts';
 import {
+  CHANGE_ANNOTATION,
   EARLIER_ANNOTATION,
   FORMAT,
   LAST_ANNOTATION,
@@ -15,9 +16,11 @@ import {
   type Plan,
   type RunEntry,
   type RunRequest,
+  type ScheduleChange,
   type ScheduleRecord,
   type Try,
 } from './schedule.ts';
+import type { Timing } from './ticks.ts';
 
 /**
  * How many older runs the history keeps in addition to the last run. The number is small because each change sends the
@@ -77,6 +80,7 @@ export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall:
   return changed(
     record,
     {
+      [PLAN_ANNOTATION]: old[PLAN_ANNOTATION],
       [RUN_ANNOTATION]: old[RUN_ANNOTATION],
       [LAST_ANNOTATION]: old[LAST_ANNOTATION],
       [EARLIER_ANNOTATION]: old[EARLIER_ANNOTATION],
@@ -95,6 +99,11 @@ export function withPausing({ lease }: ScheduleRecord, pausing: JobPause): Lease
 export function withRequest({ lease }: ScheduleRecord, request: RunRequest | undefined): Lease {
   const value = request && json({ id: request.id, at: rfc3339(request.at) });
   return annotated(lease, { [REQUEST_ANNOTATION]: value });
+}
+
+export function withChange({ lease }: ScheduleRecord, change: ScheduleChange | undefined): Lease {
+  const value = change && json({ ...timingFields(change.timing), since: rfc3339(change.since) });
+  return annotated(lease, { [CHANGE_ANNOTATION]: value });
 }
 
 type AnnotationChanges = Readonly<Record<string, string | undefined>>;
@@ -119,12 +128,14 @@ function changed(
   };
 }
 
+function timingFields({ every, cron, timeZone }: Timing): Fields {
+  return { everyMs: every, cron, timeZone };
+}
+
 function planText(plan: Plan): string {
-  const { every, cron, timeZone, atMost, atLeast, catchUp, retries, backoff } = plan;
+  const { atMost, atLeast, catchUp, retries, backoff } = plan;
   return json({
-    everyMs: every,
-    cron,
-    timeZone,
+    ...timingFields(plan),
     atMostMs: atMost,
     atLeastMs: atLeast,
     catchUp,

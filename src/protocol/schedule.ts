@@ -10,12 +10,13 @@ export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
 export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
 export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
 /**
- * The run history, the pause and the manual trigger have their own annotations, for compatibility with leasehold 0.1.0.
+ * The history, pause, trigger and schedule change have their own annotations, for compatibility with leasehold 0.1.0.
  * That version preserves unknown annotations, but drops unknown fields inside the annotations `plan`, `run` and `last`.
  */
 export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
+export const CHANGE_ANNOTATION = 'schedule.leasehold.dev/change';
 
 export const FORMAT = 1;
 
@@ -43,7 +44,7 @@ export interface Try {
   readonly tryNumber: number;
   /** Maximum number of retries after the first try. */
   readonly retries: number;
-  /** When the first try began. Undefined during the first try. */
+  /** The start of the earlier try from which `atMost` counts. Undefined if it counts from this try. */
   readonly firstBegan: number | undefined;
   /** The id of the {@link RunRequest} that triggered the run. */
   readonly request: string | undefined;
@@ -96,6 +97,13 @@ export interface RunRequest {
   readonly at: number;
 }
 
+/** A schedule that was deployed after the latest tick. */
+export interface ScheduleChange {
+  readonly timing: Timing;
+  /** Ticks of the new schedule up to this Unix time in ms were never due. */
+  readonly since: number;
+}
+
 export interface LastRun extends Try {
   readonly tick: number;
   readonly began: number;
@@ -121,6 +129,7 @@ export interface ScheduleRecord {
   readonly earlier: readonly LastRun[];
   readonly pausing: JobPause | undefined;
   readonly request: RunRequest | undefined;
+  readonly change: ScheduleChange | undefined;
 }
 
 /** Whether the Lease belongs to a scheduled job, even if its annotations are malformed. */
@@ -155,38 +164,51 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
   const last = read(LAST_ANNOTATION, lastOf);
   const createdAt = Date.parse(lease.metadata.creationTimestamp ?? '') || undefined;
   const known = { lease, version: versionOf(lease), createdAt, isNewer: parsed.isNewer };
-  return { ...known, plan, run, last, ...extrasOf(annotations ?? {}) };
+  return { ...known, plan, run, last, ...extrasOf(annotations ?? {}, lastTick({ run, last })) };
 }
 
 /**
- * Parses the run history, the pause and the manual trigger. A malformed annotation causes no error here, because no
+ * Parses the history, pause, trigger and schedule change. A malformed annotation causes no error here, because no
  * safety guarantee depends on this data.
  */
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
-): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request'> {
+  latestTick = -Infinity,
+): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request' | 'change'> {
   const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
     unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
   const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
   // Any value of the annotation pauses the job, so that users can pause a job with `kubectl annotate`.
   const isPausing = annotations[PAUSED_ANNOTATION] !== undefined;
   const unknown = { since: undefined, until: undefined };
+  const change = read(CHANGE_ANNOTATION, (fields) => ({
+    timing: timingOf(fields),
+    since: timestamp(fields.since),
+  }));
   return {
     earlier: (Array.isArray(runs) ? runs : []).flatMap(
       (run) => unlessThrown(() => lastOf(objectOf(run))) ?? [],
     ),
     pausing: isPausing ? (read(PAUSED_ANNOTATION, pausingOf) ?? unknown) : undefined,
     request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: timestamp(at) })),
+    // The run of a later tick has stored its own plan, which supersedes the change.
+    change: change && change.since >= latestTick ? change : undefined,
   };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function planOf(fields: Fields): Plan {
+function timingOf(fields: Fields): Timing {
   return {
     every: optional(fields.everyMs, nonNegativeInteger),
     cron: optional(fields.cron, text),
     timeZone: optional(fields.timeZone, text),
+  };
+}
+
+function planOf(fields: Fields): Plan {
+  return {
+    ...timingOf(fields),
     atMost: nonNegativeInteger(fields.atMostMs),
     atLeast: nonNegativeInteger(fields.atLeastMs),
     catchUp: fields.catchUp === 'last' ? 'last' : 'skip',

@@ -22,6 +22,17 @@ export function ticksOf({ every, cron = '', timeZone = 'UTC' }: Timing): Ticks {
   return every === undefined ? cronTicks(cron, timeZone) : intervalTicks(every);
 }
 
+/** Returns only the ticks after `since`. */
+export function ticksAfter(ticks: Ticks, since: number): Ticks {
+  return {
+    next: (after) => ticks.next(Math.max(after, since)),
+    latest: (at) => {
+      const tick = ticks.latest(at);
+      return tick !== undefined && tick > since ? tick : undefined;
+    },
+  };
+}
+
 /**
  * Returns ticks at multiples of the interval since the Unix epoch. So the ticks do not depend on when a process
  * started.

@@ -189,7 +189,7 @@ export function scheduleState({ state, paused }: ScheduleView): string {
 }
 
 function outcomeCell({ last }: ScheduleView): Cell {
-  const isOk = !last || last.outcome === 'done' || last.outcome === 'stopped';
+  const isOk = !last || last.outcome === 'done';
   return { text: last?.outcome ?? '-', colour: isOk ? undefined : 'red' };
 }
 

@@ -214,7 +214,7 @@ function electionCells(view: ElectionView): Cells {
 function jobCells(view: ScheduleView): Cells {
   const { run, last, pausedSince } = view;
   const state = scheduleState(view);
-  const hasFailed = last !== null && !['done', 'stopped'].includes(last.outcome);
+  const hasFailed = last !== null && last.outcome !== 'done';
   return {
     state: state === 'idle' && hasFailed ? 'failed' : state,
     who: (run ?? last)?.process ?? '',

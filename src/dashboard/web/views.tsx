@@ -188,7 +188,7 @@ function JobSection({ view, ticks }: { view: ScheduleView; ticks: readonly numbe
 
 function Run({ run }: { run: LastRunView }) {
   const { began, tookSeconds, process, outcome, message, tryNumber, triggered } = run;
-  const isSuccess = outcome === 'done' || outcome === 'stopped';
+  const isSuccess = outcome === 'done';
   const notes = [triggered && 'triggered by hand', tryNumber > 1 && `try ${String(tryNumber)}`];
   return (
     <li>

@@ -1,4 +1,4 @@
-import type { PendingRun } from '../../protocol/pending-run.ts';
+import { isDue, type PendingRun } from '../../protocol/pending-run.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import {
   entryOf,
@@ -53,7 +53,7 @@ export async function tryStartRun(
   // Read the time after `readSchedule()`, because the API server's response may have corrected the job's clock.
   const pendingRun = choose(record, clock.now());
   if (!pendingRun) return { kind: 'taken' };
-  if (!isDue(target, pendingRun)) return AGAIN;
+  if (!isDue(pendingRun, target.ticks, clock.now())) return AGAIN;
   // Check for a pause only before the first try of a scheduled run. For a retry, `nextTry()` has already checked. A
   // manually triggered run starts even while the job is paused.
   const isScheduledTick = pendingRun.tryNumber === 1 && pendingRun.request === undefined;
@@ -68,15 +68,9 @@ export async function tryStartRun(
   }
   const session = await context.sessions.current(signal);
   // Check again that the run is due, because the requests above may have been slow.
-  if (!session || !isDue(target, pendingRun)) return AGAIN;
+  if (!session || !isDue(pendingRun, target.ticks, clock.now())) return AGAIN;
   const begun = await writeRunStart(target, record, session, pendingRun, signal);
   return begun ? { kind: 'begun', begun } : AGAIN;
-}
-
-/** Whether it is neither too early nor too late for the run, and no later tick is due. */
-function isDue({ clock, ticks }: ScheduleTarget, { tick, until }: PendingRun): boolean {
-  const now = clock.now();
-  return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
 }
 
 /**
@@ -162,7 +156,12 @@ async function writeRunStart(
   // True if a write that starts this run may have been stored, or may still be stored later.
   let isDoubtful = false;
   try {
-    while (!entered && !signal.aborted && session.valid && isDue(target, pendingRun)) {
+    while (
+      !entered &&
+      !signal.aborted &&
+      session.valid &&
+      isDue(pendingRun, target.ticks, clock.now())
+    ) {
       if (!isDoubtful) sentAt = deps.clock.now();
       run = runFrom(clock.now());
       const outcome = await api.replace(withRun(record, plan, run, deps.clock.wall()));

@@ -4,18 +4,21 @@ import { unlessThrown } from '../../util/errors.ts';
 import {
   firstTry,
   MAX_START_DELAY_MS,
+  maxStartDelay,
   nextTry,
   requestedRun,
   type PendingRun,
 } from '../../protocol/pending-run.ts';
 import {
+  entryOf,
   lastTick,
   parseSchedule,
   type RunEntry,
   type ScheduleRecord,
 } from '../../protocol/schedule.ts';
+import { ticksAfter } from '../../protocol/ticks.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
-import { readSchedule, type ScheduleTarget } from './target.ts';
+import { readSchedule, registerSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 import { RunMonitor } from './run-monitor.ts';
@@ -36,7 +39,7 @@ const MAX_SLEEP_MS = 60_000;
  * runs and manually triggered runs.
  */
 export class JobLoop {
-  readonly #target: ScheduleTarget;
+  #target: ScheduleTarget;
   readonly #work: (run: ScheduledRun) => unknown;
   readonly #runMonitor: RunMonitor;
   readonly #stop: AbortSignal;
@@ -89,16 +92,21 @@ export class JobLoop {
    * that point.
    */
   async #initialTick(): Promise<number> {
-    const record = await readSchedule(this.#target, this.#stop);
+    const record = await registerSchedule(this.#target, this.#stop);
     const now = this.#target.clock.now();
     if (!record) return now;
+    if (record.change) {
+      // Ticks from before the change were never due: they are not caught up, and do not cancel a retry.
+      const ticks = ticksAfter(this.#target.ticks, Math.min(record.change.since, now));
+      this.#target = { ...this.#target, ticks };
+    }
     // If the job has never run, start from the creation of its Lease. Earlier ticks do not count as missed.
     const createdAt = Date.parse(record.lease.metadata.creationTimestamp ?? '');
     const handled = lastTick(record) ?? (Number.isNaN(createdAt) ? now : createdAt);
     // With `catchUp: 'skip'`, ignore ticks that are too old to run. Otherwise every process would report them as missed
     // at startup.
     return this.#target.plan.catchUp === 'skip'
-      ? Math.max(handled, now - MAX_START_DELAY_MS)
+      ? Math.max(handled, now - maxStartDelay(record))
       : handled;
   }
 
@@ -109,13 +117,15 @@ export class JobLoop {
    */
   async #handle(due: number): Promise<number | undefined> {
     const { plan } = this.#target;
-    if (this.#isLate(due)) {
+    if (this.#isLate(due, MAX_START_DELAY_MS)) {
       // Read the Lease before reporting the tick as missed. Another process may have run the tick in time, or the local
       // clock may be wrong.
       const record = await readSchedule(this.#target, this.#stop);
-      if (!this.#isLate(due)) return undefined;
-      if (record && due > (lastTick(record) ?? -Infinity)) this.#reportMissed(due, 'late');
-      return due;
+      if (!record) return undefined;
+      if (this.#isLate(due, maxStartDelay(record))) {
+        if (due > (lastTick(record) ?? -Infinity)) this.#reportMissed(due, 'late');
+        return due;
+      }
     }
     const choose = (record: ScheduleRecord, now: number) => firstTry(record, plan, due, now);
     const result = await tryStartRun(this.#target, choose, this.#stop);
@@ -193,9 +203,9 @@ export class JobLoop {
     return latest;
   }
 
-  #isLate(due: number): boolean {
+  #isLate(due: number, maxDelay: number): boolean {
     const { plan, clock } = this.#target;
-    return plan.catchUp === 'skip' && clock.now() - due > MAX_START_DELAY_MS;
+    return plan.catchUp === 'skip' && clock.now() - due > maxDelay;
   }
 
   /**
@@ -218,16 +228,18 @@ export class JobLoop {
   }
 
   /**
-   * Waits until the current run has ended or the next tick is due. Returns after at most one TTL, so that the caller
-   * can check whether the run's process has died.
+   * Waits until the current run has ended, its process is dead, or the next tick is due. Returns after at most one
+   * TTL, so that the caller can check whether the run is overdue.
    */
   async #whileRunning(run: RunEntry): Promise<void> {
     const { id, ttl } = run;
     this.#runMonitor.follow(run);
-    const { view, ticks, clock } = this.#target;
+    const { view, ticks, clock, context } = this.#target;
+    const entry = entryOf(run);
     const now = clock.now();
     const left = (ticks.next(now) ?? Infinity) - now;
     const isOver = (): boolean => {
+      if (!context.sessions.isCurrentEntry(entry) && context.deaths.isDead(entry)) return true;
       const state = view.state();
       const lease = state?.lease;
       const run = lease && unlessThrown(() => parseSchedule(lease).run);
@@ -236,7 +248,7 @@ export class JobLoop {
     await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
   }
 
-  /** Waits until a change of the record makes `isOver` true, but for at most `delay` milliseconds. */
+  /** Waits until a change of the record or a death makes `isOver` true, but for at most `delay` milliseconds. */
   async #pauseUntil(isOver: () => boolean, delay: number): Promise<void> {
     const { view, context } = this.#target;
     const over = new AbortController();
@@ -244,10 +256,10 @@ export class JobLoop {
     const check = (): void => {
       if (isOver()) over.abort();
     };
-    const unsubscribe = view.subscribe(check);
+    const subscriptions = [view.subscribe(check), context.deaths.subscribe(check)];
     check();
     await pause(context.deps.clock, delay, signal);
-    unsubscribe();
+    for (const unsubscribe of subscriptions) unsubscribe();
     unlink();
   }
 

@@ -1,7 +1,7 @@
 import { linked } from '../../util/abort.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { checkReason } from '../../protocol/metadata.ts';
-import { firstTry, nextTry, type PendingRun } from '../../protocol/pending-run.ts';
+import { firstTry, isDue, nextTry, type PendingRun } from '../../protocol/pending-run.ts';
 import type { ScheduleRecord } from '../../protocol/schedule.ts';
 import { newSchedule } from '../../protocol/schedule-writes.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
@@ -210,7 +210,9 @@ export class ScheduledJob {
       const first = due === undefined ? undefined : firstTry(record, plan, due, now);
       // An external scheduler decides when `tryRun()` is called. So a tick is never too late to start, and a retry has
       // no backoff.
-      return first ? { ...first, until: Infinity } : nextTry(record, { ...plan, backoff: 0 });
+      if (first) return { ...first, until: Infinity };
+      const retry = nextTry(record, { ...plan, backoff: 0 });
+      return retry && isDue(retry, ticks, now) ? retry : undefined;
     };
     for (;;) {
       if (stop.aborted) throw this.#abortedError(stop);

@@ -159,8 +159,8 @@ export class LiveRun implements ScheduledRun {
   }
 
   #limitText(): string {
-    const { atMost, tryNumber } = this.#begun.run;
-    return `${String(atMost)} ms${tryNumber === 1 ? '' : ' left after the earlier tries'}`;
+    const { atMost, firstBegan } = this.#begun.run;
+    return `${String(atMost)} ms${firstBegan === undefined ? '' : ' left after the earlier tries'}`;
   }
 
   #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): RunEnd<T> {

@@ -21,7 +21,7 @@ export interface OnceOptions {
   readonly timeZone?: string;
   /**
    * The longest time that a run may take, including all `retries`: from 1 s to 168 h. After that time, the run's
-   * `signal` aborts.
+   * `signal` aborts. The time starts again for the retry of a run whose process died or lost its session.
    */
   readonly atMost: Duration;
   /** The shortest time between the starts of two runs. It has to be shorter than the time between ticks. Default: 0. */
@@ -34,6 +34,7 @@ export interface OnceOptions {
   /**
    * How many times a run is retried: from 0 (the default) to 100. A run is retried if it fails, is stopped, or its
    * process dies. Any process may start the retry, but only before the next tick and before `atMost` has passed.
+   * After a crash, the retry may start later than `atMost`.
    */
   readonly retries?: number;
   /** The delay before the first retry. It doubles with each further retry. The default is 10 s. */

@@ -1,7 +1,8 @@
-import { textOf } from '../../util/errors.ts';
+import { textOf, unlessThrown } from '../../util/errors.ts';
 import { writeOutcome, type ScheduleTarget } from './target.ts';
 import type { StartedRun } from './begin.ts';
 import { LiveRun, type RunEnd, type ScheduledRun } from './live-run.ts';
+import { isDue, nextTry } from '../../protocol/pending-run.ts';
 import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
 import { withEnd } from '../../protocol/schedule-writes.ts';
 
@@ -33,19 +34,33 @@ export async function perform<T>(
   const live = new LiveRun(schedule, begun, deps);
   const end = await live.perform(work, stop);
   const ranMs = Math.round(deps.clock.now() - begun.sentAt);
+  const last: LastRun = {
+    ...startOf(run),
+    ended: target.clock.now(),
+    outcome: end.outcome,
+    message: end.outcome === 'done' ? undefined : messageOf(end.error),
+  };
   let confirmed = false;
   try {
-    confirmed = await finish(target, begun, end, stop, retrying);
+    confirmed = await finish(target, begun, last, stop, retrying);
   } finally {
     const { outcome } = end;
     const ended = { schedule, tick, attempt, outcome, ranMs, confirmed };
-    if (outcome === 'done' || outcome === 'stopped') {
+    if (outcome === 'done' || (outcome === 'stopped' && canRetry(target, last))) {
       deps.observe({ type: 'run-ended', ...ended });
     } else {
       deps.observe({ type: 'run-failed', ...ended, error: textOf(end.error) });
     }
   }
   return end;
+}
+
+/** Whether a process with the same options would retry the run. */
+function canRetry({ view, plan, ticks, clock }: ScheduleTarget, last: LastRun): boolean {
+  const lease = view.state()?.lease;
+  const pausing = lease && unlessThrown(() => parseSchedule(lease).pausing);
+  const retry = nextTry({ run: undefined, last, pausing }, plan);
+  return retry !== undefined && isDue(retry, ticks, Math.max(clock.now(), retry.notBefore));
 }
 
 /**
@@ -57,19 +72,13 @@ export async function perform<T>(
 async function finish(
   target: ScheduleTarget,
   { attempt, run, record: begun }: StartedRun,
-  end: RunEnd<unknown>,
+  last: LastRun,
   stop: AbortSignal,
   retrying: Retrying,
 ): Promise<boolean> {
   const { api, deps } = target.context;
-  const last: LastRun = {
-    ...startOf(run),
-    ended: target.clock.now(),
-    outcome: end.outcome,
-    message: end.outcome === 'done' ? undefined : messageOf(end.error),
-  };
   const isOurs = (one: LastRun | undefined): boolean =>
-    one?.tick === run.tick && one.session === run.session && one.outcome === end.outcome;
+    one?.tick === run.tick && one.session === run.session && one.outcome === last.outcome;
   attempt.leave();
   /** Whether the outcome was stored. Stays undefined if the job's Lease may still list the run as in progress. */
   let isWritten: boolean | undefined;

@@ -20,7 +20,7 @@ const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): 
  */
 function problems(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
   const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
-  return upcomingProblems({ ...known, createdAt: at(1), ...job })
+  return upcomingProblems({ ...known, change: undefined, createdAt: at(1), ...job })
     .filter(({ from }) => at(minutes) > from)
     .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
 }
@@ -38,8 +38,12 @@ it('a job is reported as late if a tick has not started one minute after its due
     fence: 1n,
     atMost: 12 * MINUTE,
   };
-  expect(problems(21, { run })).toEqual([]);
-  expect(problems(35, { run })).toEqual([['late', 20]]);
+  expect(problems(13, { run })).toEqual([]);
+  expect(problems(21, { run })).toEqual([['failing', 13]]);
+  expect(problems(35, { run })).toEqual([
+    ['late', 20],
+    ['failing', 13],
+  ]);
 });
 
 it('a job that has never run counts as late from the due time of its first tick', () => {
@@ -61,7 +65,7 @@ it('a paused job is reported as paused from its first skipped tick, even if it h
 
 it.each<[RunOutcome, boolean]>([
   ['done', false],
-  ['stopped', false],
+  ['stopped', true],
   ['failed', true],
   ['timed-out', true],
   ['lost', true],

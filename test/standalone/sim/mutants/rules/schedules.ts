@@ -114,6 +114,14 @@ export const schedules: Rules = {
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/job-pause-and-trigger.test.ts' },
   },
+  'new-schedule-is-caught-up': {
+    rule: 'Processes with that schedule ignore its ticks up to `since`',
+    without: 'A deployment that changes the hour of a nightly job runs the job again.',
+    file: 'src/protocol/ticks.ts',
+    find: 'tick !== undefined && tick > since',
+    replace: 'tick !== undefined',
+    shownBy: { test: 'test/standalone/virtual/job-rollouts.test.ts' },
+  },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',
     without: 'Somebody triggers a job once, and each process runs it again and again.',
