@@ -122,6 +122,14 @@ export const schedules: Rules = {
     replace: 'tick !== undefined',
     shownBy: { test: 'test/standalone/virtual/job-rollouts.test.ts' },
   },
+  'proof-of-death-skips-tick': {
+    rule: "may begin later by that run's TTL",
+    without: 'With a long TTL, a crash in a nightly job also skips the next night.',
+    file: 'src/protocol/pending-run.ts',
+    find: '(run?.ttl ?? 0) * 1_000',
+    replace: '0',
+    shownBy: { test: 'test/standalone/virtual/job-crashes.test.ts' },
+  },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',
     without: 'Somebody triggers a job once, and each process runs it again and again.',
