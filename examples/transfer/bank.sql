@@ -1,18 +1,21 @@
 -- One of two banks, each with a database of its own: north, or south.
 drop table if exists account, transfer, receipt;
--- `fence` is that of the latest holder of the account's lock who was here.
+-- `fence` is the highest fencing token of the account's lock that this bank has seen.
 create table account (
-  name text primary key, balance int not null check (balance >= 0), fence numeric(30) not null default 0
+  name text primary key, balance bigint not null check (balance >= 0), fence numeric(30) not null default 0
 );
 -- The journal: what accounts of this bank are to pay to whom, and how far it is:
 -- asked -> debited -> done, or refused.
 create table transfer (
-  id text primary key, source text not null, target text not null, amount int not null,
+  id text primary key,
+  source text not null references account,
+  target text not null check (length(target) between 1 and 200), -- must be a valid lock name
+  amount int not null check (amount > 0),
   state text not null default 'asked'
 );
 create index on transfer (id) where state in ('asked', 'debited');
--- Of transfers that have arrived at this bank.
-create table receipt (transfer text primary key);
+-- The transfers that this bank has credited. An id is unique only within the paying bank.
+create table receipt (source text, transfer text, primary key (source, transfer));
 
 insert into account select current_database() || '/' || n, 100 from generate_series(1, 2) n;
 insert into transfer

@@ -16,9 +16,7 @@ export interface Entry {
   readonly transfer: string;
 }
 
-/**
- * A write was rejected, because another process has since acquired the account's lock. Earlier writes stay in effect.
- */
+/** A write was rejected, because the account has a higher fencing token. Earlier writes stay in effect. */
 export class TooLateError extends Error {}
 
 const AT_A_TIME = 20;
@@ -28,7 +26,9 @@ const OPEN = `
   where state in ('asked', 'debited') order by id limit ${String(AT_A_TIME)}`;
 
 /** Stores the fencing token, so that writes from earlier lock holders are rejected from now on. */
-const ENTER = 'update account set fence = $2 where name = $1 and fence <= $2 returning balance';
+const ENTER = `
+  update account set fence = greatest(fence, $2) where name = $1
+  returning balance, fence > $2 as stale`;
 
 /**
  * Debits the account and updates the transfer's state atomically. Does nothing unless the caller's fencing token equals
@@ -44,7 +44,7 @@ const CREDIT = `
   with credited as (
     update account set balance = balance + $3 where name = $1 and fence = $2 returning 1
   )
-  insert into receipt select $4 from credited`;
+  insert into receipt (transfer, source) select $4, $5 from credited`;
 
 export class Bank {
   readonly #database: Pool;
@@ -63,13 +63,16 @@ export class Bank {
   /**
    * Stores the fencing token, which locks out earlier holders.
    *
-   * @returns the balance, which no other process changes while the lock is held
+   * @returns the balance, which no other process changes while the lock is held, or undefined for an unknown account
    */
-  async enter(account: string, fence: bigint | undefined): Promise<number> {
-    const { rows } = await this.#database.query<{ balance: number }>(ENTER, [account, fence]);
-    const [entered] = rows;
-    if (!entered) throw new TooLateError(`a later holder has locked ${account}`);
-    return entered.balance;
+  async enter(account: string, fence: bigint | undefined): Promise<bigint | undefined> {
+    const { rows } = await this.#database.query<{ balance: string; stale: boolean }>(ENTER, [
+      account,
+      fence,
+    ]);
+    const [row] = rows;
+    if (row?.stale) throw new TooLateError(`a later holder has locked ${account}`);
+    return row && BigInt(row.balance);
   }
 
   async stateOf(transfer: string): Promise<string | undefined> {
@@ -80,10 +83,11 @@ export class Bank {
     return rows[0]?.state;
   }
 
-  async hasReceived(transfer: string): Promise<boolean> {
-    const { rowCount } = await this.#database.query('select from receipt where transfer = $1', [
-      transfer,
-    ]);
+  async hasReceived(transfer: string, source: string): Promise<boolean> {
+    const { rowCount } = await this.#database.query(
+      'select from receipt where transfer = $1 and source = $2',
+      [transfer, source],
+    );
     return rowCount === 1;
   }
 
@@ -92,8 +96,8 @@ export class Bank {
     await this.#write(DEBIT, entry, state);
   }
 
-  async credit(entry: Entry): Promise<void> {
-    await this.#write(CREDIT, entry);
+  async credit(entry: Entry, source: string): Promise<void> {
+    await this.#write(CREDIT, entry, source);
   }
 
   async close(): Promise<void> {

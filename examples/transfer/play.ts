@@ -85,7 +85,7 @@ async function audit(banks: readonly Client[]): Promise<string> {
       add(target, amount);
     }
     const { rows: accounts } = await bank.query<{ name: string; balance: number }>(
-      'select name, balance from account',
+      'select name, balance::int from account',
     );
     for (const { name, balance } of accounts) balances.set(name, balance);
   }
