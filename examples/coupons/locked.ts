@@ -10,7 +10,7 @@ async function sell(buyer: string): Promise<boolean> {
   return shop.leasehold.lock('coupons').run(async () => {
     const left = await couponsLeft(shop);
     if (left === 0) return false;
-    await charge(buyer);
+    await charge(buyer, crypto.randomUUID());
     await write(shop, left - 1, buyer);
     return true;
   });

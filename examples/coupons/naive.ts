@@ -6,7 +6,7 @@ import { couponsLeft, write } from './unfenced.ts';
 async function sell(buyer: string): Promise<boolean> {
   const left = await couponsLeft(shop);
   if (left === 0) return false;
-  await charge(buyer);
+  await charge(buyer, crypto.randomUUID());
   await write(shop, left - 1, buyer);
   return true;
 }

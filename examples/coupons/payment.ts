@@ -1,17 +1,16 @@
-/**
- * Simulates the payment provider: a slow call that a database transaction cannot roll back. Pass the order ID to a real
- * provider as an idempotency key, so that a retry does not charge the buyer twice.
- */
+/** Simulates the payment provider: a slow call that a database transaction cannot roll back. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 const PAYMENT_TAKES_MS = 10;
 
-export async function charge(buyer: string): Promise<void> {
-  console.log(`charges ${buyer}`);
+/** @param payment - a unique ID; pass it to a real provider as the idempotency key */
+export async function charge(buyer: string, payment: string): Promise<void> {
+  console.log(`charges ${buyer} with payment ${payment}`);
   await pause(PAYMENT_TAKES_MS);
 }
 
-export async function refund(buyer: string): Promise<void> {
-  console.log(`refunds ${buyer}`);
+/** Must succeed, and pay nothing, if the payment was never charged or is already refunded. */
+export async function refund(payment: string): Promise<void> {
+  console.log(`refunds payment ${payment}`);
   await pause(PAYMENT_TAKES_MS);
 }
