@@ -19,6 +19,7 @@ export async function makeReport(redis: Redis, { signal, fence }: Held): Promise
   console.log('makes the report');
   await pause(TAKES_MS, undefined, { signal });
   const isStored = await redis.eval(STORE, 1, 'report', String(fence), new Date().toISOString());
-  if (isStored !== 1) throw new Error('a newer report is already stored');
+  if (isStored !== 1)
+    throw new Error('stale fencing token: if this persists, reset the fence of report');
   console.log('has made the report');
 }

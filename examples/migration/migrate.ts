@@ -44,7 +44,7 @@ async function step(client: PoolClient, fence: bigint): Promise<boolean> {
     [fence],
   );
   const [at] = rows;
-  if (!at) throw new Error('the lock has a later holder');
+  if (!at) throw new Error('stale fencing token: if this persists, reset migration.fence');
   const migration = MIGRATIONS[at.version];
   if (migration) {
     console.log(`version ${String(at.version)}: ${migration.name}`);

@@ -39,6 +39,9 @@ await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, 
       isOwner = (await send(database, owner, order)) || (await enter(database, owner));
     }
   }
-  if (!isOwner) console.log(`too late: shard ${String(shard)} has another owner`);
+  if (isOwner) return;
+  console.log(`too late: shard ${String(shard)} has a higher fencing token`);
+  // If this process still owns the shard, a return would mark it as done, and nobody would send its orders.
+  throw new Error('stale fencing token: if this persists, reset orders.shard.fence');
 });
 await database.end();

@@ -7,12 +7,14 @@ import time
 import urllib.request
 
 LEADER = os.environ.get("LEADER_URL", "http://127.0.0.1:4040/leader")
+# Ignore HTTP_PROXY: a proxy cannot reach the sidecar, so no Pod would ever work.
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def leads() -> bool:
     """Asks the sidecar. A positive answer counts for 5 seconds from now."""
     try:
-        with urllib.request.urlopen(LEADER, timeout=2) as answer:
+        with DIRECT.open(LEADER, timeout=2) as answer:
             return answer.status == 200
     except OSError:  # also for an answer of 503
         return False
