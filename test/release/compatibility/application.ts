@@ -222,6 +222,12 @@ const work = {
     await trying.catch(() => undefined);
     return hasTried;
   },
+  /** Schedules the daily job with another cron expression, until `close` is called. */
+  reschedule: (name: string, newCron: string): Promise<void> => {
+    const job = client.once(name, { ...DAILY, cron: newCron });
+    void job.run(() => undefined, { signal: ending.signal });
+    return Promise.resolve();
+  },
   /** Pauses, resumes or triggers a job. Version 0.1.0 does not support this. */
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
     await client.once(name, DAILY)[what]();

@@ -48,6 +48,23 @@ it('a process with a new number of permits shares the resized limit with a relea
   await next.call('resize', 'gpus', 4, 4);
 });
 
+it('a released process retries a job whose schedule has changed, and keeps that change', async () => {
+  const [old, next] = await Promise.all([
+    cluster.join('released', 'daily'),
+    cluster.join('current', 'leap-day'),
+  ]);
+  const cron = '7 3 29 2 *';
+  const hasChanged = async (): Promise<boolean> =>
+    (await cluster.run('current', 'describe', 'moved', '-o', 'json')).stdout.includes(cron);
+  expect(await next.call('failDaily', 'moved')).toBe(true);
+  expect(await hasChanged()).toBe(false);
+  await next.call('reschedule', 'moved', cron);
+  await eventually('the changed schedule', hasChanged);
+  // Version 0.1.0 reads the job, but has no retries.
+  expect(await old.call('failDaily', 'moved')).toBe(RELEASE !== 'ecec1ab33d83');
+  expect(await hasChanged()).toBe(true);
+});
+
 describe.for(BOTH_WAYS)(
   'a process of the %s version and a process of the %s version',
   ([first, second]) => {
