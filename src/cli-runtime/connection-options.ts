@@ -108,6 +108,10 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
     } else if (event.type === 'api-trouble' && event.error !== lastError) {
       lastError = event.error;
       printMessage(withConnectionFlags(event.error));
+    } else if (event.type === 'close-recovers') {
+      const seconds = String(Math.ceil(event.freeInMs / 1_000));
+      printMessage(`timed out: the holder of lock ${event.lock} seems dead`);
+      printMessage(`staying for ${seconds} s to free the lock for the next run`);
     } else if (event.type === 'api-warning') {
       printApiWarning(event.warning);
     } else if (event.type === 'container-unknown') {

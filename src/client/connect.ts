@@ -22,6 +22,7 @@ import { Leasehold } from './leasehold.ts';
 import type { ConnectOptions } from './options.ts';
 import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
+import { onShutdownSignal } from './shutdown-signals.ts';
 import { runtimeWarning } from './runtime.ts';
 import { assumedNamespace, problemText, tokenProblem } from './token-problems.ts';
 import { warnTo } from './warn.ts';
@@ -115,6 +116,7 @@ export async function connectTo(
     }
     const identity = { ...own, ...location };
     const announcement = announcementOf(process.env, cluster, warn);
+    let stopObserving: (() => void) | undefined;
     let stopListening = (): void => undefined;
     const leasehold = new Leasehold(
       transport,
@@ -133,12 +135,14 @@ export async function connectTo(
         isPermitted,
         isForOthers,
         untilAllClosed,
+        onShutdown: onShutdownSignal,
         principal: new Principal(claims?.uid),
         announcer: announcement,
         ...(networkOf ? { network: networkOf(cluster) } : {}),
       },
       () => {
         stopListening();
+        stopObserving?.();
         announcement?.close();
       },
     );
@@ -147,6 +151,9 @@ export async function connectTo(
     if (onAll) {
       stopListening = releaseOnSignals(leasehold, ENDING_SIGNALS, onAll === 'unless-handled');
     } else if (releaseOnSigterm) stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
+    // An application that finishes its requests first may have a timeout between the signal and its `close()`.
+    if (onAll === 'unless-handled')
+      stopObserving = onShutdownSignal(() => leasehold.skipRecovery());
     return leasehold;
   } catch (error) {
     transport.close();

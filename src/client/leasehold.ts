@@ -25,6 +25,7 @@ import type { LockAll } from '../primitives/lock/lock-all.ts';
 import type { Lock, LockOptions } from '../primitives/lock/lock.ts';
 import { Locks } from '../primitives/lock/locks.ts';
 import { ReadWriteLock } from '../primitives/lock/read-write-lock.ts';
+import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import type { Semaphore, SemaphoreOptions } from '../primitives/lock/semaphore.ts';
 import { LockServer } from '../lock-server/client/lock-server.ts';
 import { withLongTtl, Service } from '../lock-server/client/service.ts';
@@ -113,6 +114,7 @@ export class Leasehold implements AsyncDisposable {
       announcer?: Announcer | undefined;
       /** The transport to lock servers. The default is direct TLS. */
       network?: Network;
+      onShutdown?: OnShutdown;
       /**
        * Waits until this client and all other clients that are closing in this process have closed. After that, the
        * process can exit safely.
@@ -163,7 +165,7 @@ export class Leasehold implements AsyncDisposable {
       identity: identity.name,
     };
     this.#context = context;
-    this.#locks = new Locks(context);
+    this.#locks = new Locks(context, settings.onShutdown);
     const forElections = { principal, announcer, locks: this.#locks };
     this.#elections = new Elections({
       ...context,
@@ -337,6 +339,9 @@ export class Leasehold implements AsyncDisposable {
    * callback aborts, and the callback keeps its lock until it returns. Resolves when everything is done, and never
    * rejects. See `docs/reference/api.md`.
    *
+   * If a call has timed out behind a dead holder, `close()` also frees that lock for the next process. That takes up to
+   * the holder's TTL and lock-delay, unless the process gets SIGTERM or SIGINT.
+   *
    * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
    * that await `close()`. So exit the process only after `run()` has returned.
    */
@@ -347,6 +352,7 @@ export class Leasehold implements AsyncDisposable {
   /** @internal Like {@link close}. After a signal, the application may not have stopped its work yet. */
   closeBy(cause: 'call' | 'signal'): Promise<void> {
     for (const listener of this.closeListeners) listener(cause);
+    if (cause === 'signal') this.skipRecovery();
     if (!this.#closing) {
       const closed: PromiseWithResolvers<void> = Promise.withResolvers();
       // Set this before any listener is notified, because listeners may call `close()`, too.
@@ -355,6 +361,11 @@ export class Leasehold implements AsyncDisposable {
       closed.resolve(this.#close());
     }
     return this.#context.tasks.untilClosed(this.#closing);
+  }
+
+  /** @internal Keeps `close()` from waiting for dead holders, because the process was asked to terminate. */
+  skipRecovery(): void {
+    this.#locks.recovery.cancel();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -385,8 +396,11 @@ export class Leasehold implements AsyncDisposable {
     const ends = [...this.#closings, ...all.map((one) => () => one.close())];
     await Promise.all(ends.map((end) => end()));
     stopWaiting();
-    deaths.close();
-    await Promise.all([sessions.close(tasks.finished()), this.#clientSessions.close()]);
+    await Promise.all([
+      this.#locks.recovery.run().then(() => deaths.close()),
+      sessions.close(tasks.finished()),
+      this.#clientSessions.close(),
+    ]);
     this.breaker.close();
     this.#onClosed();
   }

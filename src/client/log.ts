@@ -110,6 +110,8 @@ const LINES = {
       `waiting in election ${event.election} for up to ${seconds(event.freeInMs)}: its Lease was deleted, and its leader ${event.leader} may still be working`,
     'close-waits': (event) =>
       `close() has waited for ${seconds(event.waitedMs)} for work that ignores its AbortSignal: ${event.work.join(', ')}`,
+    'close-recovers': (event) =>
+      `the wait for lock ${event.lock} timed out, and its holder ${event.holder} seems dead: staying for ${seconds(event.freeInMs)} to free the lock for the next process`,
     'work-stuck': (event) =>
       `${stuckText(event)}, so ${STUCK_EFFECTS[event.kind][event.isHeld ? 'held' : 'ended']}: ${STUCK_REMEDY}`,
     expired: (event) =>
@@ -174,6 +176,7 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'leader-silent',
   'election-deleted',
   'close-waits',
+  'close-recovers',
   'work-stuck',
   'teardown-failed',
   'leadership-lost',

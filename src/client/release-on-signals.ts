@@ -4,6 +4,7 @@ import { outsideOfWork } from '../util/task-tracker.ts';
 import { mayBeDenoRestart, ruleOutDenoRestart } from './deno-watch.ts';
 import type { Leasehold } from './leasehold.ts';
 import { warnIfInterrupted } from './exit-warning.ts';
+import { passiveListeners } from './shutdown-signals.ts';
 
 type Client = Pick<Leasehold, 'close'>;
 
@@ -166,7 +167,9 @@ function exitIfPid1(signal: EndingSignal): void {
  * recognize each other's listeners by these names in the source text.
  */
 function doOthersListen(signal: EndingSignal): boolean {
-  const others = process.listeners(signal).filter((listener) => !isOfLeasehold(listener));
+  const others = process
+    .listeners(signal)
+    .filter((listener) => !isOfLeasehold(listener) && !passiveListeners().has(listener));
   return others.length > listenersOfSignalExit();
 }
 

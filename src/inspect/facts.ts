@@ -30,7 +30,7 @@ import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
 import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.ts';
 import type { LeaseNames } from './views.ts';
-import { timeToRenew, timingOf } from '../protocol/renewal-timing.ts';
+import { silentAfter, timingOf } from '../protocol/renewal-timing.ts';
 
 /**
  * The fields of a Lease that are needed for display. The rest is dropped, because there may be ten thousand Leases.
@@ -182,7 +182,7 @@ function electionFacts(lease: Lease, identified: LeaseIdentity) {
     releasedAt: free ? parseTime(spec?.renewTime) : undefined,
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
     timing: timingOf(lease),
-    renewsWithinMs: renewsWithinMs(lease),
+    silentAfterMs: silentAfterMs(lease),
     leaderPod: leaderPodOf(lease),
     transitions: spec?.leaseTransitions ?? 0,
     last: lastTerm(lease),
@@ -212,7 +212,7 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
-    renewsWithinMs: renewsWithinMs(lease),
+    silentAfterMs: silentAfterMs(lease),
     /**
      * The ids of the lock attempts that the session's process has given up. Other processes treat the holder or waiter
      * entries with these ids as dead.
@@ -227,8 +227,8 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
   } as const;
 }
 
-function renewsWithinMs(lease: Lease): number {
-  return timeToRenew(lease, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
+function silentAfterMs(lease: Lease): number {
+  return silentAfter(lease, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
 }
 
 function otherFacts(lease: Lease, identified: LeaseIdentity, description: string) {

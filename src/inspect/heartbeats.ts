@@ -95,7 +95,7 @@ function deadlinesOf(facts: Heartbeat['facts']): number[] {
   if (renewedAt === undefined) return [];
   const limits =
     facts.kind === 'session'
-      ? [Math.floor(facts.ttlSeconds / 2), facts.ttlSeconds]
+      ? [Math.floor(facts.silentAfterMs / 1_000), facts.ttlSeconds]
       : [Math.max(1, facts.durationSeconds)];
   return limits.map((seconds) => renewedAt + (seconds + 1) * 1_000);
 }

@@ -360,14 +360,10 @@ export class Snapshot {
     return age === null ? null : ttl - age;
   }
 
-  /**
-   * Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. A
-   * session is renewed at least three times per TTL. So if the last renewal is older than half the TTL, at least one
-   * renewal has failed.
-   */
+  /** Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. */
   #silentSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
-    return age !== null && age > ttl / 2 && age <= ttl ? age : null;
+    return age !== null && age * 1_000 > session.silentAfterMs && age <= ttl ? age : null;
   }
 
   /** The whole seconds that have passed between `since` and the snapshot. */

@@ -11,9 +11,9 @@ import type { Snapshot } from './snapshot.ts';
 /** Returns the holders that may be on a lost node. A hold with the default TTL ends before anybody can set a taint. */
 export function suspectHolders(snapshot: Snapshot): SuspectHolder[] {
   const isSilent = (
-    { renewedAt = Infinity, renewsWithinMs }: SessionFacts | ElectionFacts,
+    { renewedAt = Infinity, silentAfterMs }: SessionFacts | ElectionFacts,
     ttl: number,
-  ): boolean => ttl > DEFAULT_TTL_SECONDS && snapshot.at - renewedAt > renewsWithinMs;
+  ): boolean => ttl > DEFAULT_TTL_SECONDS && snapshot.at - renewedAt > silentAfterMs;
   const processes = snapshot.facts.flatMap((facts) => {
     if (facts.kind === 'session' && isSilent(facts, facts.ttlSeconds))
       return ofSession(facts, snapshot);

@@ -42,3 +42,11 @@ export function timeToRenew(lease: Lease, ttl: number): number {
   );
   return 1.3 * interval;
 }
+
+/** The API server's timestamps have a resolution of one second. */
+const RESOLUTION_MS = 1_000;
+
+/** A holder is reported as silent if its last renewal is older than this many milliseconds. That proves no death. */
+export function silentAfter(lease: Lease, ttl: number): number {
+  return timeToRenew(lease, ttl) + RESOLUTION_MS;
+}

@@ -54,8 +54,31 @@ export class DeathDetector {
     return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
   }
 
-  timeSinceRenewal(entry: Entry): number | undefined {
-    return this.#cachedSession(entry)?.timeSinceRenewal;
+  /**
+   * See {@link WatchedSession.silentForMs}. From this call on, subscribers are notified if the followed session becomes
+   * silent.
+   */
+  watchSilence(entry: Entry): number | undefined {
+    const session = this.#cachedSession(entry);
+    if (!session?.isFollowed) return undefined;
+    session.detectSilence();
+    return session.silentForMs;
+  }
+
+  /** See {@link WatchedSession.seemsDead}. Sends no request. */
+  seemsDead(entry: Entry): boolean {
+    return this.isDead(entry) || this.#cachedSession(entry)?.seemsDead === true;
+  }
+
+  refresh(entry: Entry, signal: AbortSignal): Promise<void> {
+    return this.#sessionOf(entry).refresh(entry, signal);
+  }
+
+  /** Milliseconds until this process may remove the entry, unless its session is renewed. */
+  freeInMs(entry: Entry): number {
+    const session = this.#cachedSession(entry);
+    if (session?.deadFor !== undefined || this.isDead(entry)) return this.delayLeft(entry);
+    return (session?.expiresInMs ?? entry.ttl * 1_000) + lockDelayOf(entry);
   }
 
   /** See {@link WatchedSession.overdueInMs}. An abandoned attempt counts as overdue. */
@@ -133,7 +156,7 @@ export class DeathDetector {
     );
   }
 
-  /** Calls `listener` whenever an observed session is found dead or abandons an attempt. */
+  /** Calls `listener` whenever an observed session is found dead or silent, or abandons an attempt. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

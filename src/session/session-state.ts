@@ -82,7 +82,8 @@ export function isAbandoned(session: SessionState, attempt: string): boolean {
 
 /**
  * Returns how long it can take to see a renewal of a live session. That is the longest possible renewal interval
- * (TTL / 3) plus an allowance for delays (TTL / 10).
+ * (TTL / 3) plus an allowance for delays (TTL / 10). It ignores a shorter interval that the Lease states, because a
+ * revocation follows this wait.
  */
 export function observationTime(session: PresentSession): number {
   return session.ttl / 3 + session.ttl / 10;

@@ -75,6 +75,8 @@ export class Attempt {
    * apply that request at any time.
    */
   doubtful = false;
+  /** Whether the attempt only requests a lock so far, so that no work relies on it. */
+  isRequesting = false;
   /** Called when another process asks whether this attempt still holds the lock. */
   onChallenge: (() => void) | undefined;
   #state: AttemptState = 'current';
@@ -177,6 +179,7 @@ export class Session {
           isMine: (read) => read.spec?.holderIdentity === holder,
           renewal: (read, renewTime) => this.#renewal(read, renewTime),
           onWarning: (until) => {
+            if (this.idle) return;
             const validForMs = until - deps.clock.now();
             this.#observe({ type: 'session-warning', session: this.name, validForMs });
           },
@@ -355,7 +358,8 @@ export class Session {
   }
 
   #onLost(loss: Loss): void {
-    this.#observe({ type: 'session-lost', session: this.name, ...loss });
+    const isHolding = [...this.#attempts.values()].some(({ isRequesting }) => !isRequesting);
+    if (isHolding) this.#observe({ type: 'session-lost', session: this.name, ...loss });
     this.#lost.abort(loss);
   }
 

@@ -18,7 +18,7 @@ import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
 import { backoffDelay } from '../util/backoff.ts';
-import { SilenceReporter, type Silence } from './silence-reporter.ts';
+import { SilenceDetector } from './silence-detector.ts';
 
 /**
  * Several processes may try to revoke the same expired session. Their requests are staggered by this interval, so that
@@ -49,8 +49,10 @@ export class WatchedSession {
   readonly #observation = new Observation();
   /** The session of a Pod lock is never renewed, so a missing renewal does not prove its death. */
   readonly #isOfPod: boolean;
-  readonly #reporter: SilenceReporter;
+  readonly #silence: SilenceDetector;
+  #detectsSilence = false;
   #reportsSilence = false;
+  #reportedSince: number | undefined;
   #ttl = 0;
   #diedAt: number | undefined;
   #maxLockDelay = 0;
@@ -65,7 +67,7 @@ export class WatchedSession {
   #lock = '';
 
   /**
-   * @param changed - called when the session has died, or has abandoned an attempt
+   * @param changed - called when the session has died, has missed a renewal, or has abandoned an attempt
    * @param revoked - called when this process has revoked the session; the Lease can be deleted after `keepFor` ms
    */
   constructor(
@@ -82,7 +84,10 @@ export class WatchedSession {
     this.#deps = deps;
     this.#changed = changed;
     this.#revoked = revoked;
-    this.#reporter = new SilenceReporter(deps, entry.session);
+    // A failed watch points to an outage, in which further reads would only add to the load.
+    this.#silence = new SilenceDetector(deps.clock, async (signal) => {
+      if (this.#view.synced) await this.#read(signal);
+    });
     this.#view = new LeaseView(api, entry.session, deps);
     this.#view.subscribe(() => {
       // The state is undefined if the watch event was unreadable. Ignore such an event, because it does not prove that
@@ -97,20 +102,29 @@ export class WatchedSession {
     return this.#diedAt === undefined ? undefined : this.#deps.clock.now() - this.#diedAt;
   }
 
-  /** Milliseconds since the last observed renewal; undefined if the session is not being watched, or is dead. */
-  get timeSinceRenewal(): number | undefined {
-    const { since } = this.#observation;
-    if (since === undefined || !this.#view.synced || this.#isDead()) return undefined;
-    return this.#deps.clock.now() - since;
+  /** For how many ms this process has seen no renewal. Undefined unless a read has shown that one was missed. */
+  get silentForMs(): number | undefined {
+    const isSilent = !this.#isDead() && this.#silence.isSilent(this.#observation.since);
+    return isSilent ? this.#unseenMs : undefined;
+  }
+
+  /** Whether the session is dead, missing or silent. This is a hint, not a proof. */
+  get seemsDead(): boolean {
+    const isGone = this.lastSeen === 'missing' && !this.#isOfPod;
+    return this.#isDead() || isGone || this.silentForMs !== undefined;
+  }
+
+  /** Milliseconds until this process may declare the session dead, unless it is renewed. */
+  get expiresInMs(): number {
+    return Math.max(0, this.#ttl - this.#unseenMs);
   }
 
   /** Milliseconds until a renewal is overdue; 0 if it is, or if the session is missing or dead. Undefined if unknown. */
   get overdueInMs(): number | undefined {
     if (this.#isDead()) return 0;
-    const silence = this.timeSinceRenewal;
-    if (silence === undefined) return undefined;
+    if (this.lastSeen === undefined || !this.#view.synced) return undefined;
     const lease = this.#view.state()?.lease;
-    return lease ? Math.max(0, Math.ceil(timeToRenew(lease, this.#ttl) - silence)) : 0;
+    return lease ? Math.max(0, Math.ceil(timeToRenew(lease, this.#ttl) - this.#unseenMs)) : 0;
   }
 
   /** The last observed heartbeat; `missing` if the session does not exist. Undefined before the first observation. */
@@ -138,6 +152,7 @@ export class WatchedSession {
   follow(entry: Entry, turn: number, reportsSilence = false): () => void {
     this.#trackEntry(entry);
     this.#reportsSilence ||= reportsSilence;
+    this.#detectsSilence ||= reportsSilence;
     this.#turn = turn;
     this.#followers += 1;
     if (this.#followers === 1 && !this.#isDead()) this.#view.startWatch();
@@ -151,13 +166,27 @@ export class WatchedSession {
     };
   }
 
+  /** Keeps {@link silentForMs} up to date until the watch stops. That costs one GET when a renewal is missed. */
+  detectSilence(): void {
+    if (this.#detectsSilence || !this.isFollowed) return;
+    this.#detectsSilence = true;
+    this.#expectRenewal();
+  }
+
+  /** Reads the session, which updates {@link seemsDead}. */
+  async refresh(entry: Entry, signal: AbortSignal): Promise<void> {
+    this.#trackEntry(entry);
+    if (!this.#isDead()) await this.#read(signal);
+  }
+
   /**
    * Stops the watch. The last observed heartbeat and its time are kept, so a later `follow()` does not restart the TTL.
    */
   stop(): void {
     this.#view.stopWatch();
     this.#view.forget();
-    this.#reporter.stop();
+    this.#silence.stop();
+    this.#detectsSilence = false;
     this.#reportsSilence = false;
     this.#cancelCheck();
   }
@@ -184,7 +213,7 @@ export class WatchedSession {
     const first = await this.#read(signal);
     if (!first || this.#isDead() || this.#isOfPod) return;
     const wait = this.#untilProven(first.lease, first.serverTime);
-    this.#reporter.onRead(this.#silence, wait !== undefined);
+    if (wait !== undefined || this.silentForMs !== undefined) this.#reportSilence();
     if (wait === undefined) return;
     if (wait > 0) {
       const before = this.#observation.seen;
@@ -214,9 +243,31 @@ export class WatchedSession {
     return this.#diedAt !== undefined;
   }
 
-  get #silence(): Silence {
-    const since = this.#observation.since ?? this.#deps.clock.now();
-    return { lock: this.#lock, since, ttlMs: this.#ttl };
+  get #unseenMs(): number {
+    const now = this.#deps.clock.now();
+    return now - (this.#observation.since ?? now);
+  }
+
+  #expectRenewal(): void {
+    const { since } = this.#observation;
+    const state = this.#view.state();
+    if (!state || since === undefined || this.#isOfPod || this.#isDead()) return;
+    this.#silence.expectRenewal({ lease: state.lease, since, ttlMs: this.#ttl });
+  }
+
+  /** Emits `session-silent`, at most once between two renewals. */
+  #reportSilence(): void {
+    const { name: session, expiresInMs } = this;
+    if (this.#observation.since === this.#reportedSince || expiresInMs === 0) return;
+    this.#reportedSince = this.#observation.since;
+    const unseenMs = this.#unseenMs;
+    this.#deps.observe({
+      type: 'session-silent',
+      session,
+      lock: this.#lock,
+      unseenMs,
+      expiresInMs,
+    });
   }
 
   #trackEntry(entry: Entry): void {
@@ -229,8 +280,7 @@ export class WatchedSession {
    * is probably alive.
    */
   #untilProven(lease: Lease | undefined, serverTime: number | undefined): number | undefined {
-    const { clock } = this.#deps;
-    const seenFor = clock.now() - (this.#observation.since ?? clock.now());
+    const seenFor = this.#unseenMs;
     // A missing session has no renewal time. It counts as dead one full TTL after this process first found it missing.
     if (this.#observation.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
     const renewedAt = lease && renewedAtServer(lease);
@@ -269,7 +319,9 @@ export class WatchedSession {
     this.#cancelCheck();
     const since = this.#observation.since;
     if (since === undefined || this.#isDead() || !this.isFollowed || this.#isOfPod) return;
-    if (this.#reportsSilence) this.#reporter.onWatched(this.#silence, this.#view);
+    if (this.#detectsSilence) this.#expectRenewal();
+    if (this.#reportsSilence && this.#view.synced && this.#silence.isSilent(since))
+      this.#reportSilence();
     const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
     const delay = since + this.#ttl + spread - this.#deps.clock.now();
     const backoff = this.#failedChecks > 0 ? backoffDelay(BACKOFF, this.#failedChecks - 1) : 1;
@@ -308,11 +360,21 @@ export class WatchedSession {
   async #read(
     signal?: AbortSignal,
   ): Promise<{ lease: Lease | undefined; serverTime: number | undefined } | undefined> {
+    const sentAt = this.#deps.clock.now();
     const outcome = await this.#view.read({ signal });
     if (outcome.kind !== 'done' && !isMissing(outcome)) return undefined;
     const found = outcome.kind === 'done' ? outcome : undefined;
     this.#update(found?.body);
+    this.#checkSilence(found?.body, sentAt, found?.serverTime);
     return { lease: found?.body, serverTime: found?.serverTime };
+  }
+
+  #checkSilence(lease: Lease | undefined, sentAt: number, serverTime: number | undefined): void {
+    const { since } = this.#observation;
+    if (since === undefined || this.#isOfPod || this.#isDead()) return;
+    if (!this.#silence.onRead({ lease, since, ttlMs: this.#ttl }, sentAt, serverTime)) return;
+    if (this.#reportsSilence) this.#reportSilence();
+    if (this.#detectsSilence) this.#changed();
   }
 
   async #declareDead(): Promise<void> {

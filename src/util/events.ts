@@ -11,7 +11,7 @@ export type LeaseholdEvent =
    * locks of the session.
    */
   | { type: 'session-warning'; session: string; validForMs: number }
-  /** This process has lost its session. `reason` is `expired`, `taken` or `deleted`. */
+  /** This process has lost its session while it held something. `reason` is `expired`, `taken` or `deleted`. */
   | { type: 'session-lost'; session: string; reason: string; detail: string }
   /**
    * This process has ended its session. If `deleted` is false, the session's Lease is marked as revoked and kept for a
@@ -48,6 +48,11 @@ export type LeaseholdEvent =
    * is waiting for them. `work` names the locks, elections and jobs of those callbacks.
    */
   | { type: 'close-waits'; work: readonly string[]; waitedMs: number }
+  /**
+   * A call has timed out on `lock`, whose `holder` seems dead. `close()` waits for `freeInMs`, and then frees the lock
+   * for the next process.
+   */
+  | { type: 'close-recovers'; lock: string; holder: string; freeInMs: number }
   /**
    * A `run()` callback is still running `waitedMs` after its signal aborted. If `isHeld`, other processes wait for the
    * callback. Otherwise the callback may overlap their work. The `name` of a shard is that of its lock.

@@ -78,7 +78,8 @@ export class Background implements OnApplicationShutdown {
     );
   }
 
-  async onApplicationShutdown(): Promise<void> {
+  async onApplicationShutdown(signal?: string): Promise<void> {
+    if (signal !== undefined) this.leasehold.skipRecovery();
     await this.leasehold.close();
   }
 

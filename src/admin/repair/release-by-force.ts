@@ -3,6 +3,7 @@ import { CHALLENGE_ANNOTATION } from '../../protocol/lease.ts';
 import { guardReportsAlive } from '../../kube/principal.ts';
 import { isPodSession } from '../../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
+import { silentAfter } from '../../protocol/renewal-timing.ts';
 import {
   holderIdentityOf,
   settle,
@@ -156,12 +157,9 @@ async function hasRevived(casContext: CasContext, { entry, session }: Holder): P
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
 }
 
-/**
- * Whether the session has missed a renewal. A live process renews at least three times per TTL, and this check allows
- * 2 s of tolerance.
- */
-export function isSilent(session: PresentSession): boolean {
-  return session.renewedAgo !== undefined && session.renewedAgo > session.ttl / 3 + 2_000;
+/** Whether the session has missed a renewal. */
+export function isSilent({ lease, ttl, renewedAgo }: PresentSession): boolean {
+  return renewedAgo !== undefined && renewedAgo > silentAfter(lease, ttl);
 }
 
 /**

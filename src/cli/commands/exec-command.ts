@@ -54,6 +54,10 @@ When the lock is lost
   If the whole machine or container freezes past these times, the command gets
   only SIGKILL, after it wakes up. Until then it can overlap the next holder.
 
+When --timeout passes behind a dead holder
+  the command does not run. leasehold stays for up to the holder's TTL and
+  lock-delay, and frees the lock for the next run. A signal ends that wait.
+
 When the command ends
   the processes that it has left running get a second to end, then SIGTERM, then
   SIGKILL. Only then is the lock released. Use 'setsid' for a daemon that
@@ -138,6 +142,7 @@ async function execute(
   try {
     const options = { ttl: flags.ttl, ...(isatty(2) && !flags.verbose ? { onEvent } : {}) };
     const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
+    signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
     try {
       if (name.includes('.server.')) {
         const { rejectInternalLockIn } = await import('../../admin/commands/reject-partition.ts');

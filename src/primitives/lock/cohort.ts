@@ -157,7 +157,10 @@ export class Cohort implements Granter {
     let attempt: Attempt | undefined;
     try {
       const target = this.#targetFor(caller);
-      const trying = tryOnce(target, stop, caller.data, (own) => (attempt = own));
+      const trying = tryOnce(target, stop, caller.data, (own) => {
+        own.isRequesting = true;
+        attempt = own;
+      });
       const grant = await this.#track(trying);
       this.#tries.settleAll(true);
       return grant && this.#addEntry(target, grant).createHold(this, caller, grant.how);
@@ -321,6 +324,7 @@ export class Cohort implements Granter {
         onAttempt: (attempt) => {
           this.#scheduleCleanup(acquiring.attempt);
           acquiring.attempt = attempt;
+          attempt.isRequesting = true;
         },
         step: (task) => {
           const { first } = this.#waiters;
@@ -355,6 +359,7 @@ export class Cohort implements Granter {
   }
 
   #addEntry(target: LockTarget, grant: Grant): HolderEntry {
+    grant.attempt.isRequesting = false;
     const entry = new HolderEntry(
       target,
       grant,

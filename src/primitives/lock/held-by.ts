@@ -1,5 +1,6 @@
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
+import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
@@ -9,11 +10,6 @@ import type { Hold } from './held.ts';
 
 /** After waiting this long, a waiter logs who holds the lock. */
 const LONG_WAIT_MS = 5_000;
-/**
- * A holder seems dead if no renewal was seen for this fraction of its TTL. A live process renews every third of the
- * TTL.
- */
-const SEEMS_DEAD_TTL_FRACTION = 0.5;
 const THIS_PROCESS = 'another call of this process';
 
 /** Returns text for error messages, which says how long another caller in this process has held the lock. */
@@ -39,7 +35,7 @@ function describeHolders(
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
   const { deaths, sessions, deps } = context;
-  const silent = holders.find((entry) => seemsDead(entry, deaths.timeSinceRenewal(entry)));
+  const silent = holders.find((entry) => deaths.seemsDead(entry));
   const [first = silent] = holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
   const shown = silent ?? first;
   if (!shown)
@@ -48,17 +44,15 @@ function describeHolders(
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
   const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
-  return `held by ${who}${silent ? ', which seems dead,' : ''}${span}${more}`;
+  if (!silent) return `held by ${who}${span}${more}`;
+  const needed = spanText(silent.ttl * 1_000 + lockDelayOf(silent));
+  return `held by ${who}, which seems dead,${span}${more}; taking over needs a wait of more than ${needed}`;
 }
 
 /** Names the Pod that holds or waits by this entry. Returns undefined if the entry belongs to a process. */
 export function podName(entry: Entry): string | undefined {
   const pod = podOfEntry(entry);
   return pod && `Pod ${pod.namespace}/${pod.name}`;
-}
-
-function seemsDead({ ttl }: Entry, silence = 0): boolean {
-  return silence >= ttl * 1_000 * SEEMS_DEAD_TTL_FRACTION;
 }
 
 /**
@@ -96,26 +90,22 @@ export class LongWaitReporter {
     const { context, name } = this.#target;
     const { clock, observe } = context.deps;
     const about = { lock: name.original, attempt: this.#attempt };
-    let next = Infinity;
     for (const entry of record.holders) {
-      const { session: holder, ttl, lockDelay } = entry;
+      const { session: holder } = entry;
       if (this.#reportedSilent.has(holder) || context.sessions.ownerOf(entry)) continue;
-      const unseenMs = context.deaths.timeSinceRenewal(entry) ?? 0;
-      if (!seemsDead(entry, unseenMs)) {
-        next = Math.min(next, ttl * 1_000 * SEEMS_DEAD_TTL_FRACTION - unseenMs);
-        continue;
-      }
+      const unseenMs = context.deaths.watchSilence(entry);
+      if (unseenMs === undefined) continue;
       this.#reportedSilent.add(holder);
       this.#isReported = true;
-      const freeInMs = Math.max(0, (ttl + lockDelay) * 1_000 - unseenMs);
+      const freeInMs = context.deaths.freeInMs(entry);
       observe({ type: 'holder-silent', ...about, holder, unseenMs, freeInMs });
     }
-    if (this.#isReported) return next;
+    if (this.#isReported) return Infinity;
     const waitedMs = clock.now() - this.#since;
-    if (waitedMs < LONG_WAIT_MS) return Math.min(next, LONG_WAIT_MS - waitedMs);
+    if (waitedMs < LONG_WAIT_MS) return LONG_WAIT_MS - waitedMs;
     const why = describeHolders(record, this.#target);
     this.#isReported = why !== undefined;
     if (why !== undefined) observe({ type: 'long-wait', ...about, waitedMs, why });
-    return next;
+    return Infinity;
   }
 }

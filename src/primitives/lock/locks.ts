@@ -9,6 +9,7 @@ import { Cohort } from './cohort.ts';
 import type { HoldSpec, LockContext } from './context.ts';
 import { LockAll, type NamedLock } from './lock-all.ts';
 import { Lock } from './lock.ts';
+import { Recovery, type OnShutdown } from './recovery.ts';
 import { Semaphore } from './semaphore.ts';
 import { removeDead } from './try-once.ts';
 import type { LockBackend } from './until-held.ts';
@@ -18,19 +19,26 @@ let instanceCount = 0;
 
 /** The locks of one process in one namespace. */
 export class Locks {
+  readonly recovery: Recovery;
   readonly #number = (instanceCount += 1);
   readonly #context: LockContext;
   readonly #cohorts = new Map<string, Cohort>();
   #closed = false;
 
-  constructor(context: LockContext) {
+  constructor(context: LockContext, onShutdown?: OnShutdown) {
+    this.recovery = new Recovery(context, onShutdown);
     this.#context = context;
   }
 
-  lock(original: string, spec: HoldSpec = { mode: 'exclusive' }): Lock {
+  /** @param together - the locks of the same `lockAll()`, which a dead holder of this lock may hold too */
+  lock(
+    original: string,
+    spec: HoldSpec = { mode: 'exclusive' },
+    together?: readonly LeaseName[],
+  ): Lock {
     const name = leaseName(original);
     const where = `${String(this.#number)} ${name.lease}`;
-    return new Lock(name.original, spec.mode, this.#backend(name, spec), where);
+    return new Lock(name.original, spec.mode, this.#backend(name, spec, together), where);
   }
 
   /** Combines locks, sorted by Lease name so that all programs acquire them in the same order. */
@@ -39,11 +47,12 @@ export class Locks {
     if (names.length === 0) {
       throw invalid('lockAll needs the name of at least one lock');
     }
+    const together = names.map((name) => leaseName(name));
     const byLease = new Map<string, NamedLock<N>>();
     for (const name of names) {
       const { lease } = leaseName(name);
       const { lock, names: others } = byLease.get(lease) ?? {
-        lock: this.lock(name, { mode: 'exclusive', lockDelay }),
+        lock: this.lock(name, { mode: 'exclusive', lockDelay }, together),
         names: [],
       };
       byLease.set(lease, { lock, names: [...others, name] });
@@ -82,13 +91,16 @@ export class Locks {
     if (this.#closed) throw closed();
   }
 
-  #backend(name: LeaseName, spec: HoldSpec): LockBackend {
+  #backend(name: LeaseName, spec: HoldSpec, together: readonly LeaseName[] = []): LockBackend {
     const context = this.#context;
     const { api, deps, tasks, status } = context;
     return {
       deps,
       tasks,
       granter: this.#cohortOf(name, spec),
+      onTimeout: () => {
+        for (const one of [...together, name]) this.recovery.onTimeout(one);
+      },
       requestRelease: async (reason = '') => {
         this.#checkOpen();
         checkReason(reason);

@@ -103,6 +103,8 @@ export interface LockBackend {
   readonly tasks: TaskTracker;
   /** Returns the object that grants this lock to the callers in this process, and creates it if necessary. */
   granter(): Granter;
+  /** Called when a caller's time has run out, unless an API error is the cause. */
+  onTimeout?(): void;
   requestRelease(reason: string | undefined): Promise<number>;
   status(options: StatusOptions): Promise<Status>;
 }
@@ -190,9 +192,16 @@ export function untilHeld(
       if (leaving) void waitForCleanup(clock, leaving).then(() => reject(error));
       else reject(error);
     };
-    const onAbort = (): void => fail(aborted(what, signal));
+    const onAbort = (): void => {
+      // `AbortSignal.timeout()` aborts with a `TimeoutError`. Any other abort may be part of a shutdown.
+      const reason: unknown = signal?.reason;
+      const isTimeout = isError(reason) && reason.name === 'TimeoutError';
+      if (isTimeout && !granter.errorSince(caller.since)) backend.onTimeout?.();
+      fail(aborted(what, signal));
+    };
     const onTimeout = (): void => {
       const cause = granter.errorSince(caller.since);
+      if (!cause) backend.onTimeout?.();
       const why =
         cause?.message ??
         granter.heldBy() ??

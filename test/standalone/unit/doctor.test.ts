@@ -264,7 +264,7 @@ describe('the check for stuck objects', () => {
         remedy: 'if the process has exited, revoke its session: leasehold revoke a-1 --now -n ns',
       },
     ]);
-    expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
+    expect(stuck(killed(260), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
     expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject([
       { message: containing('within about 5m') },
     ]);

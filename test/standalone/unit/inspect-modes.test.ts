@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
+import { withTiming } from '../../../src/protocol/renewal-timing.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
 import {
   ago,
@@ -112,6 +113,18 @@ describe('a lock, semaphore or group', () => {
   });
 
   const disk = lock('disk', [['a', 400]], [['b', 390]]);
+
+  it.each([
+    [27, false],
+    [28, true],
+  ])('has missed a stated renewal interval of 20 s after %i s: %s', (age, isMissed) => {
+    const timed = withTiming(sessionOf('a', age, 300), {
+      renewEveryMs: 20_000,
+      validForMs: 240_000,
+    });
+    const lines = describeLock(disk, [timed, sessionOf('b')]);
+    expect(lines.some((line) => line.endsWith('has missed a renewal'))).toBe(isMissed);
+  });
 
   it('gets advice in `leasehold describe` if a holder with a long TTL misses renewals', () => {
     const sessions = [sessionOf('a', 350, 600), sessionOf('b')];

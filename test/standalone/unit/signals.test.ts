@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { releaseOnSignals } from '../../../src/client/release-on-signals.ts';
+import { onShutdownSignal } from '../../../src/client/shutdown-signals.ts';
 
 const others = process.listeners('SIGTERM');
 
@@ -12,6 +13,26 @@ afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
   for (const listener of others) process.on('SIGTERM', listener);
+});
+
+it("onShutdownSignal() reports a signal before the application's handler, which sees no other listener", () => {
+  const calls: unknown[] = [];
+  process.once('SIGTERM', () => calls.push(process.listenerCount('SIGTERM')));
+  onShutdownSignal(() => calls.push('reported'));
+  process.emit('SIGTERM', 'SIGTERM');
+  expect(calls).toEqual(['reported', 0]);
+});
+
+it('onShutdownSignal() never disables the default action of a signal', () => {
+  const handle = vi.fn();
+  const stops = [onShutdownSignal(vi.fn())];
+  expect(process.listenerCount('SIGTERM')).toBe(0);
+  process.on('SIGTERM', handle);
+  stops.push(onShutdownSignal(vi.fn()), onShutdownSignal(vi.fn()));
+  expect(process.listenerCount('SIGTERM')).toBe(3);
+  process.off('SIGTERM', handle);
+  expect(process.listenerCount('SIGTERM')).toBe(0);
+  for (const stop of stops) stop();
 });
 
 it('releaseOnSignals() can optionally ignore a signal that the application handles itself', async () => {

@@ -145,6 +145,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     close: ['warns'],
     serve: 'internal',
     closeBy: 'internal',
+    skipRecovery: 'internal',
     isUsingLeases: 'internal',
   },
   server: { ...FACTORIES, reach: 'internal', query: 'internal' },

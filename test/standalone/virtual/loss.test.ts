@@ -264,3 +264,12 @@ describe('a lost session', () => {
     expect(world.store.peek(name)).toBeUndefined();
   });
 });
+
+it('only a process that holds something reports the loss of its session', async () => {
+  const { world, time, a, b, c } = await contended(1_000);
+  await world.acquireAndRelease(c.acquire('other'));
+  for (const { host } of [a, b, c]) host.cut = true;
+  await time.advance(2 * TTL);
+  expect([a, b, c].map((one) => one.eventsOf('session-lost').length)).toEqual([1, 0, 0]);
+  expect([a, c].map((one) => one.eventsOf('session-warning').length > 0)).toEqual([true, false]);
+});

@@ -4,7 +4,8 @@ import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 import { contested } from './world/candidates.ts';
-import { TTL } from './world/helpers.ts';
+import { MINUTE, TTL, on } from './world/helpers.ts';
+import { contended } from './world/locked.ts';
 
 const work = ({ signal }: { readonly signal: AbortSignal }) => firstAbort(signal);
 const SESSION = /session first-\w+ seems dead, and loses its place in x.* in \d+\.\d s/;
@@ -43,6 +44,37 @@ describe('a wait for a dead process', () => {
     first.crash();
     await cluster.advance('1m');
     expect(warningsOf(second)).toEqual([expect.stringMatching(text)]);
+  });
+
+  it('is reported after one missed renewal of a long TTL, which still applies in full', async () => {
+    await using cluster = new TestCluster();
+    const [first, second] = [cluster.process('first', { ttl: '5m' }), cluster.process('second')];
+    await cluster.settled(first.leasehold.lock('x').acquire());
+    const lock = second.leasehold.lock('x');
+    lock.acquire().catch(() => undefined);
+    await cluster.advance('201s');
+    first.crash();
+    await cluster.advance('24s');
+    expect(warningsOf(second)).toEqual([]);
+    await cluster.advance('4s');
+    expect(warningsOf(second)).toEqual([expect.stringMatching(/seems dead, and loses it in 27\d/)]);
+    await cluster.advance('265s');
+    expect(cluster.holders('x')).toEqual(['first']);
+  });
+
+  it('is not reported by a waiter that receives no renewals from a live holder', async () => {
+    const { time, b } = await contended(TTL);
+    for (const watch of b.requests.watches) watch.silence();
+    await time.advance(MINUTE);
+    expect(b.eventsOf('holder-silent')).toEqual([]);
+  });
+
+  it('is not reported if the API server becomes slow for everybody', async () => {
+    const { world, time, b, held } = await contended(TTL + 1_000);
+    world.injectEach(({ verb }) => verb === 'replace', { kind: 'slow', there: 4_000, back: 1 });
+    world.injectEach(on('b', 'get'), { kind: 'slow', there: 1, back: 1_200 });
+    await time.advance(MINUTE);
+    expect([held.valid, b.eventsOf('holder-silent')]).toEqual([true, []]);
   });
 
   it('is reported as soon as tryAcquire() starts to wait for proof', async () => {

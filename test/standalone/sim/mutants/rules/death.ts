@@ -159,6 +159,22 @@ export const death: Rules = {
     ],
     shownBy: { test: 'test/standalone/virtual/short-waits.test.ts' },
   },
+  'close-leaves-dead-entry': {
+    rule: 'and then removes its entry',
+    without: 'Each new process counts the lock-delay again, so short waits never get the lock.',
+    file: 'src/primitives/lock/recovery.ts',
+    find: 'suspects.some(deaths.isDead)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/recovery-at-close.test.ts' },
+  },
+  'silence-without-read': {
+    rule: 'A process reports silence only after a read has confirmed it',
+    without: 'A waiter whose watch is dead reports that a live holder seems dead.',
+    file: 'src/session/watched-session.ts',
+    find: 'if (this.#view.synced) await this.#read(signal);',
+    replace: 'this.#checkSilence(this.#view.state()?.lease, deps.clock.now(), undefined);',
+    shownBy: { test: 'test/standalone/virtual/silent-waits.test.ts' },
+  },
   'dead-for-good': {
     rule: 'It remembers a death until an hour after the lock-delay has ended; then the session is observed again',
     without:
