@@ -6,28 +6,42 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 export const passiveListeners = (): WeakSet<object> =>
   sharedByCopies('passive-listeners', () => new WeakSet<object>());
 
+/** All clients share one listener, because Node warns about more than ten. */
+const callbacks = new Set<() => void>();
+
 /**
  * Calls `callback` before the application handles SIGTERM or SIGINT, so that a `close()` in its handler can be quick.
  * A listener disables the default action of its signal, so this one is registered only while the signal has a handler.
  * It removes itself before the handlers run, because some of them exit only if no other listener exists.
  */
 export function onShutdownSignal(callback: () => void): () => void {
-  const passive = passiveListeners();
-  const isHandled = (signal: NodeJS.Signals): boolean =>
-    process.listeners(signal).some((one) => !passive.has(one));
-  const listener = (): void => {
-    stop();
-    callback();
-  };
-  const leaveUnhandled = (): void => {
-    for (const signal of SIGNALS) if (!isHandled(signal)) process.off(signal, listener);
-  };
-  const stop = (): void => {
-    process.off('removeListener', leaveUnhandled);
-    for (const signal of SIGNALS) process.off(signal, listener);
-  };
-  passive.add(listener);
-  for (const signal of SIGNALS.filter(isHandled)) process.prependListener(signal, listener);
+  stopListening();
+  callbacks.add(callback);
+  passiveListeners().add(onSignal);
+  for (const signal of SIGNALS.filter(isHandled)) process.prependListener(signal, onSignal);
   process.on('removeListener', leaveUnhandled);
-  return stop;
+  return () => {
+    callbacks.delete(callback);
+    if (callbacks.size === 0) stopListening();
+  };
+}
+
+function isHandled(signal: NodeJS.Signals): boolean {
+  return process.listeners(signal).some((one) => !passiveListeners().has(one));
+}
+
+function onSignal(): void {
+  stopListening();
+  const pending = [...callbacks];
+  callbacks.clear();
+  for (const callback of pending) callback();
+}
+
+function leaveUnhandled(): void {
+  for (const signal of SIGNALS) if (!isHandled(signal)) process.off(signal, onSignal);
+}
+
+function stopListening(): void {
+  process.off('removeListener', leaveUnhandled);
+  for (const signal of SIGNALS) process.off(signal, onSignal);
 }

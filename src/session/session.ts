@@ -75,8 +75,8 @@ export class Attempt {
    * apply that request at any time.
    */
   doubtful = false;
-  /** Whether the attempt only requests a lock so far, so that no work relies on it. */
-  isRequesting = false;
+  /** Whether work relies on the attempt. That is not so while it only requests a lock. */
+  isReliedOn = (): boolean => true;
   /** Called when another process asks whether this attempt still holds the lock. */
   onChallenge: (() => void) | undefined;
   #state: AttemptState = 'current';
@@ -358,7 +358,7 @@ export class Session {
   }
 
   #onLost(loss: Loss): void {
-    const isHolding = [...this.#attempts.values()].some(({ isRequesting }) => !isRequesting);
+    const isHolding = [...this.#attempts.values()].some((attempt) => attempt.isReliedOn());
     if (isHolding) this.#observe({ type: 'session-lost', session: this.name, ...loss });
     this.#lost.abort(loss);
   }

@@ -76,6 +76,10 @@ export class PartitionClient {
     return this.service.context.deps.clock;
   }
 
+  get hasHolders(): boolean {
+    return [...this.#attempts.values()].some(({ state }) => state === 'holds' || state === 'stops');
+  }
+
   get isEmpty(): boolean {
     return this.#attempts.size === 0;
   }

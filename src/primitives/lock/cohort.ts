@@ -25,6 +25,10 @@ import {
 } from './until-held.ts';
 import { checkBlockers } from './wait-monitor.ts';
 
+// A closure in their place would keep the caller and its async context in memory.
+const always = (): boolean => true;
+const never = (): boolean => false;
+
 /**
  * How long the watch on a lock's Lease stays open after this process last used the lock. With an open watch, the next
  * caller knows without a request whether the lock is held.
@@ -158,7 +162,7 @@ export class Cohort implements Granter {
     try {
       const target = this.#targetFor(caller);
       const trying = tryOnce(target, stop, caller.data, (own) => {
-        own.isRequesting = true;
+        own.isReliedOn = never;
         attempt = own;
       });
       const grant = await this.#track(trying);
@@ -324,7 +328,7 @@ export class Cohort implements Granter {
         onAttempt: (attempt) => {
           this.#scheduleCleanup(acquiring.attempt);
           acquiring.attempt = attempt;
-          attempt.isRequesting = true;
+          attempt.isReliedOn = never;
         },
         step: (task) => {
           const { first } = this.#waiters;
@@ -359,7 +363,7 @@ export class Cohort implements Granter {
   }
 
   #addEntry(target: LockTarget, grant: Grant): HolderEntry {
-    grant.attempt.isRequesting = false;
+    grant.attempt.isReliedOn = always;
     const entry = new HolderEntry(
       target,
       grant,

@@ -29,7 +29,7 @@ it('onShutdownSignal() never disables the default action of a signal', () => {
   expect(process.listenerCount('SIGTERM')).toBe(0);
   process.on('SIGTERM', handle);
   stops.push(onShutdownSignal(vi.fn()), onShutdownSignal(vi.fn()));
-  expect(process.listenerCount('SIGTERM')).toBe(3);
+  expect(process.listenerCount('SIGTERM')).toBe(2);
   process.off('SIGTERM', handle);
   expect(process.listenerCount('SIGTERM')).toBe(0);
   for (const stop of stops) stop();

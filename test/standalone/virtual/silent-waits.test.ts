@@ -102,3 +102,21 @@ describe('a wait for a dead process', () => {
     expect(c.eventsOf('leader-silent')).toEqual([]);
   });
 });
+
+it('a client of a lock server reports the loss of its session only if it holds a lock', async () => {
+  await using cluster = new TestCluster({ lockServers: true });
+  const [holder, idle] = [cluster.process('holder'), cluster.process('idle')];
+  await cluster.settled(holder.leasehold.server('orders').lock('x').acquire());
+  await cluster.settled(
+    idle.leasehold
+      .server('orders')
+      .lock('y')
+      .run(() => undefined),
+  );
+  for (const one of [holder, idle]) one.disconnect();
+  await cluster.advance('2m');
+  const losses = [holder, idle].map(
+    ({ events }) => events.filter(({ type }) => type === 'session-lost').length,
+  );
+  expect(losses).toEqual([1, 0]);
+});
