@@ -43,6 +43,7 @@ export class JobLoop {
   readonly #work: (run: ScheduledRun) => unknown;
   readonly #runMonitor: RunMonitor;
   readonly #stop: AbortSignal;
+  #stopPolling: (() => void) | undefined;
 
   constructor(target: ScheduleTarget, work: (run: ScheduledRun) => unknown, stop: AbortSignal) {
     this.#target = target;
@@ -65,6 +66,7 @@ export class JobLoop {
       }
     } finally {
       this.#runMonitor.stop();
+      this.#setPolling(false);
       view.stopWatch();
     }
   }
@@ -196,6 +198,7 @@ export class JobLoop {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
     this.#runMonitor.stop();
+    this.#setPolling(false);
     await perform(this.#target, begun, this.#work, this.#stop, this.#retrying);
     const latest = ticks.latest(clock.now()) ?? tick;
     if (plan.catchUp === 'last' || latest <= tick) return tick;
@@ -218,6 +221,7 @@ export class JobLoop {
       const at = this.#extra()?.notBefore ?? Infinity;
       const left = Math.min(tick ?? Infinity, at) - clock.now();
       if (left <= 0 || this.#stop.aborted) return;
+      this.#setPolling(at !== Infinity);
       const hasChanged = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
       await this.#pauseUntil(hasChanged, Math.min(left, MAX_SLEEP_MS));
       if (!clock.hasJumped) continue;
@@ -234,6 +238,7 @@ export class JobLoop {
   async #whileRunning(run: RunEntry): Promise<void> {
     const { id, ttl } = run;
     this.#runMonitor.follow(run);
+    this.#setPolling(true);
     const { view, ticks, clock, context } = this.#target;
     const entry = entryOf(run);
     const now = clock.now();
@@ -246,6 +251,16 @@ export class JobLoop {
       return state !== undefined && run?.id !== id;
     };
     await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
+  }
+
+  /** Polls while a run is pending, in case the watch is dead. An idle job needs no poll, because each tick reads the Lease. */
+  #setPolling(isPending: boolean): void {
+    if (isPending) {
+      this.#stopPolling ??= this.#target.view.expectChange();
+    } else {
+      this.#stopPolling?.();
+      this.#stopPolling = undefined;
+    }
   }
 
   /** Waits until a change of the record or a death makes `isOver` true, but for at most `delay` milliseconds. */

@@ -166,7 +166,7 @@ describe('a job run whose process dies', () => {
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
-  it('is monitored by each other process with about two requests per TTL at most', async () => {
+  it('is monitored by each other process with a poll every 12 s and two requests per TTL', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
     crew.start('a', HOURLY, { ttl: 15 });
@@ -175,7 +175,7 @@ describe('a job run whose process dies', () => {
     await time.advance(1_000);
     const sent = (await world.sentWithin(2 * MINUTE)).filter(({ process }) => process === 'b');
     expect(sent.length).toBeGreaterThanOrEqual(8);
-    expect(sent.length).toBeLessThanOrEqual(2 * (120 / 15) + 2);
+    expect(sent.length).toBeLessThanOrEqual(120 / 12 + 2 * (120 / 15) + 2);
   });
 
   it('is retried within one TTL if a supervisor reports the death', async () => {
