@@ -17,6 +17,11 @@ const FORGOTTEN_AFTER_MS = 3_600_000;
 /** Poll interval for a session whose liveness is not known yet. */
 const POLL_MS = 500;
 
+export interface FollowOptions {
+  /** Whether to emit `session-silent`; by default, for the members of a group. The waiters of a lock emit their own event. */
+  readonly reportsSilence?: boolean;
+}
+
 /**
  * Detects and remembers which sessions of other processes are dead. A session is dead once it is revoked, or has been
  * missing for a TTL. A TTL without a renewal only permits the revocation; see {@link WatchedSession}. Observations
@@ -86,12 +91,11 @@ export class DeathDetector {
     return this.isDead(entry) ? 0 : this.#cachedSession(entry)?.overdueInMs;
   }
 
-  /** `reportsSilence` emits `session-silent`. The waiters of a lock emit their own event, but a group has no waiters. */
   follow(
     entry: Entry,
     lock: string,
     turn: number,
-    { reportsSilence = isMember(entry) } = {},
+    { reportsSilence = isMember(entry) }: FollowOptions = {},
   ): () => void {
     return this.#sessionOf(entry, lock).follow(entry, turn, reportsSilence);
   }
@@ -134,7 +138,7 @@ export class DeathDetector {
         const isRenewed = before !== undefined && lastSeen !== before && lastSeen !== 'missing';
         if (!isOver() && (seemsAlive || isRenewed)) return true;
         if (lastSeen !== 'missing') before ??= lastSeen;
-        unfollow ??= session.follow(entry, 0);
+        unfollow ??= session.follow(entry, 0, true);
         if (!isOver()) await pause(this.#deps.clock, POLL_MS, signal);
       }
       return false;

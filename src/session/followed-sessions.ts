@@ -1,5 +1,5 @@
 import type { Entry } from '../protocol/entry.ts';
-import type { DeathDetector } from './death-detector.ts';
+import type { DeathDetector, FollowOptions } from './death-detector.ts';
 
 /**
  * Watches the sessions of other processes to detect their death. Each lock waiter, group member and barrier party has
@@ -8,11 +8,18 @@ import type { DeathDetector } from './death-detector.ts';
 export class FollowedSessions {
   readonly #deaths: DeathDetector;
   readonly #lock: string;
+  readonly #options: FollowOptions;
   readonly #unsubscribe: () => void;
   readonly #unfollow = new Map<string, () => void>();
 
   /** @param changed - called whenever any lock entry is found dead, even if this instance does not watch that entry */
-  constructor(deaths: DeathDetector, lock: string, changed: () => void) {
+  constructor(
+    deaths: DeathDetector,
+    lock: string,
+    changed: () => void,
+    options: FollowOptions = {},
+  ) {
+    this.#options = options;
     this.#deaths = deaths;
     this.#lock = lock;
     this.#unsubscribe = deaths.subscribe(changed);
@@ -28,7 +35,10 @@ export class FollowedSessions {
     this.keep(entries);
     for (const [index, entry] of entries.entries()) {
       if (this.#unfollow.has(entry.id)) continue;
-      this.#unfollow.set(entry.id, this.#deaths.follow(entry, this.#lock, turn ?? index));
+      this.#unfollow.set(
+        entry.id,
+        this.#deaths.follow(entry, this.#lock, turn ?? index, this.#options),
+      );
     }
   }
 

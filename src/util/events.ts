@@ -21,7 +21,7 @@ export type LeaseholdEvent =
   /** This process has revoked the `session` of a dead process. The dead process was a holder or a waiter of `lock`. */
   | { type: 'session-revoked'; session: string; lock: string; unseenMs: number; proof: string }
   /**
-   * The `session` of another process seems dead. It keeps its place in `lock`, which is a group, a job or a lock, for
+   * The `session` of another process seems dead. It keeps its place in `lock`, which is a group, barrier, job or lock, for
    * `expiresInMs`. The waiters of a lock emit `holder-silent` instead.
    */
   | { type: 'session-silent'; session: string; lock: string; unseenMs: number; expiresInMs: number }

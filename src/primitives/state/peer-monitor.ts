@@ -37,7 +37,9 @@ export class PeerMonitor {
     this.#id = own.id;
     this.#session = own.session;
     this.#onDeath = onDeath;
-    this.#followed = new FollowedSessions(deaths, barrier, () => this.#reportDeaths());
+    this.#followed = new FollowedSessions(deaths, barrier, () => this.#reportDeaths(), {
+      reportsSilence: true,
+    });
     this.#cancelTimer = deps.clock.schedule(
       Math.min(OBSERVE_AFTER_MS, own.session.ttl * 100),
       () => {
