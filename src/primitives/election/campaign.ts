@@ -172,9 +172,11 @@ export class Campaign {
     const since = this.#observation.update(lease, now);
     const isOwnTerm = this.#observation.ownTerm?.unrenewedSince(lease) !== undefined;
     if (isOwnTerm || expiresAt === this.#reportedExpiry) return Number.POSITIVE_INFINITY;
+    const { leaseSeconds, retryPeriod } = this.#candidate.settings;
+    const leaderTtl = statedDuration(lease, leaseSeconds);
     // The options allow a leader to renew less often than any session does.
-    const minSilenceMs = 1.2 * this.#candidate.settings.retryPeriod;
-    const reportAt = since + Math.max(timeToRenew(lease, expiresAt - since), minSilenceMs);
+    const minSilenceMs = 1.2 * retryPeriod;
+    const reportAt = since + Math.max(timeToRenew(lease, leaderTtl), minSilenceMs);
     if (now < reportAt) return reportAt;
     this.#reportedExpiry = expiresAt;
     void this.#confirmSilence(lease, since, expiresAt);
