@@ -21,7 +21,7 @@ import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../ku
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
-import { timeToRenew, withTiming } from '../../protocol/renewal-timing.ts';
+import { silentAfter, withTiming } from '../../protocol/renewal-timing.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
 import { MAX_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 
@@ -176,7 +176,7 @@ export class Campaign {
     const leaderTtl = statedDuration(lease, leaseSeconds);
     // The options allow a leader to renew less often than any session does.
     const minSilenceMs = 1.2 * retryPeriod;
-    const reportAt = since + Math.max(timeToRenew(lease, leaderTtl), minSilenceMs);
+    const reportAt = since + Math.max(silentAfter(lease, leaderTtl), minSilenceMs);
     if (now < reportAt) return reportAt;
     this.#reportedExpiry = expiresAt;
     void this.#confirmSilence(lease, since, expiresAt);

@@ -24,7 +24,7 @@ describe('a wait for a dead process', () => {
     [
       'an election',
       (one) => one.election('x').run(work),
-      /its leader first\w* seems dead, and loses the Lease in 8\.5 s/,
+      /its leader first\w* seems dead, and loses the Lease in 7\.5 s/,
     ],
     ['a group', (one) => one.group('x').join(), SESSION],
     ['shards', (one) => one.shards('x', { count: 2 }).run(work), SESSION],
@@ -104,7 +104,8 @@ describe('a wait for a dead process', () => {
 });
 
 it('a client of a lock server reports the loss of its session only if it holds a lock', async () => {
-  await using cluster = new TestCluster({ lockServers: true });
+  await using cluster = new TestCluster();
+  cluster.server('orders');
   const [holder, idle] = [cluster.process('holder'), cluster.process('idle')];
   await cluster.settled(holder.leasehold.server('orders').lock('x').acquire());
   await cluster.settled(
