@@ -62,6 +62,8 @@ export class PartitionClient {
   /** The earliest time at which a server may expire the locks that this client holds. */
   #expiresAt = -Infinity;
   #hasExpiryTimer = false;
+  /** Whether a hold has expired since the last confirmation. In an outage, that precedes the loss of the session. */
+  #hasHoldExpired = false;
   #isClosing = false;
   #cancelExpiryTimer: () => void = () => undefined;
   #cancelReleaseTimeout: (() => void) | undefined;
@@ -76,8 +78,9 @@ export class PartitionClient {
     return this.service.context.deps.clock;
   }
 
-  get hasHolders(): boolean {
-    return [...this.#attempts.values()].some(({ state }) => state === 'holds' || state === 'stops');
+  /** Whether the process holds a lock of this partition, or did so when it lost contact. */
+  get wasHolding(): boolean {
+    return this.#hasHoldExpired || [...this.#inState('holds')].length > 0;
   }
 
   get isEmpty(): boolean {
@@ -214,6 +217,7 @@ export class PartitionClient {
     // Expire overdue locks first. A late response must not revive them, even if it arrives before the expiry timer
     // fires.
     if (this.clock.now() >= this.validUntil) this.#expire();
+    this.#hasHoldExpired = false;
     this.#validUntil = Math.max(this.#validUntil, sentAt + VALIDITY_FRACTION * this.connection.ttl);
     this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.connection.ttl);
     if (this.clock.now() >= this.validUntil) return;
@@ -317,6 +321,7 @@ export class PartitionClient {
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
     this.#validUntil = -Infinity;
+    this.#hasHoldExpired = false;
     this.#pendingConnection = undefined;
     for (const attempt of this.#inState('holds')) this.#abortHold(attempt, reason);
     if (isRevoked) {
@@ -585,6 +590,7 @@ export class PartitionClient {
 
   #expire(): void {
     for (const attempt of this.#inState('holds')) {
+      this.#hasHoldExpired = true;
       this.#abortHold(attempt, 'no lock server has confirmed in time that the lock is still held');
     }
   }

@@ -360,7 +360,7 @@ export class Service {
       // must not delete the session's Lease. The supervisor deletes that Lease only if it finds each of the session's
       // lock attempts in a lock's Lease. Prevent the deletion by registering a placeholder attempt that is in no Lease.
       const attempt = session.newAttempt(NO_LEASE);
-      attempt.isReliedOn = () => this.#partitions.some(({ hasHolders }) => hasHolders);
+      attempt.isReliedOn = () => this.#partitions.some(({ wasHolding }) => wasHolding);
       const credentials = await unlessAborted(publishCredentials(session), closing);
       if (!credentials || !session.valid) {
         attempt.gone();

@@ -115,7 +115,7 @@ it('a client of a lock server reports the loss of its session only if it holds a
       .run(() => undefined),
   );
   for (const one of [holder, idle]) one.disconnect();
-  await cluster.advance('2m');
+  await cluster.advance('30m');
   const losses = [holder, idle].map(
     ({ events }) => events.filter(({ type }) => type === 'session-lost').length,
   );
