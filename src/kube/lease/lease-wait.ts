@@ -18,7 +18,7 @@ export class LeaseWait {
   readonly #view: LeaseView;
   readonly #clock: Clock;
   readonly #retryPolicy: RetryPolicy | undefined;
-  readonly #cleanups: readonly (() => void)[];
+  readonly #cleanups: (() => void)[];
 
   constructor(view: LeaseView, clock: Clock, { signals, retryPolicy }: WaitOptions) {
     const { signal, unlink } = linked(signals);
@@ -66,6 +66,7 @@ export class LeaseWait {
 
   stop(): void {
     this.signal.removeEventListener('abort', this.wakeup.wake);
-    for (const cleanup of this.#cleanups) cleanup();
+    // Drop the functions, which keep the caller's async context: the stack trace of an abort may keep this object.
+    for (const cleanup of this.#cleanups.splice(0)) cleanup();
   }
 }

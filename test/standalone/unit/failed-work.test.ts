@@ -15,7 +15,8 @@ async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
     const running = job.run(() => {
       runs += 1;
       if (runs <= 2) throw new Error('no paper');
-      resolve();
+      // Let this run end first, because a stopped run causes a warning too.
+      setImmediate(resolve);
     });
     running.catch(() => undefined);
   });

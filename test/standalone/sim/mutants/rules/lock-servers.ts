@@ -427,6 +427,7 @@ export const lockServers: Rules = {
     without: 'A program is notified that it lost a lock, but holds it again after a reconnect.',
     file: 'src/lock-server/client/partition-client.ts',
     find: `for (const attempt of this.#inState('holds')) {
+      this.#hasHoldExpired = true;
       this.#abortHold(attempt, 'no lock server has confirmed in time that the lock is still held');
     }`,
     replace: '',
