@@ -19,13 +19,24 @@ export class AbortSource {
       (source) => (source.#controller ??= new AbortController()).signal,
     );
     // jsdom has `any()` only since version 26.
-    return Reflect.has(AbortSignal, 'any') ? AbortSignal.any(signals) : linked(signals).signal;
+    if (!Reflect.has(AbortSignal, 'any')) return linked(signals).signal;
+    const derived = AbortSignal.any(signals);
+    // Until its first listener, Node only polls the inputs of this signal. It would miss the abort of a collected input.
+    const listener = (): void => undefined;
+    derived.addEventListener('abort', listener);
+    derived.removeEventListener('abort', listener);
+    return derived;
   }
 
   /** Returns a source that has aborted, or else those that still can. */
   static relevant(sources: readonly AbortSource[]): readonly AbortSource[] {
     const aborted = sources.find(({ reason }) => reason);
     return aborted ? [aborted] : sources.filter((source) => !source.#isSealed);
+  }
+
+  /** Whoever keeps this value keeps an abort visible to all derived signals. */
+  get input(): unknown {
+    return this.#controller;
   }
 
   get reason(): Error | undefined {

@@ -11,6 +11,8 @@ interface Protection {
 
 type Parent = Pick<AbortController, 'signal'>;
 
+/** A callback's own `AbortSignal.any([signal])` refers to these inputs weakly, and may check them long after the abort. */
+const inputsOfRunning = new WeakMap<WorkScope, readonly unknown[]>();
 const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
 
 /**
@@ -46,6 +48,7 @@ export class WorkScope {
     for (const scope of scopes) {
       scope.#state = 'running';
       scope.#context = context;
+      scope.#retainInputs();
     }
     try {
       const result = await resultOf(work);
@@ -60,7 +63,10 @@ export class WorkScope {
         // The context refers to those of earlier callbacks, so keeping it would leak memory.
         scope.#context = undefined;
         // From now on, only its parents abort a nested scope.
-        if (scope.#inherited) scope.seal();
+        if (scope.#inherited) {
+          scope.seal();
+          inputsOfRunning.delete(scope);
+        }
         scope.#end?.resolve();
       }
     }
@@ -75,6 +81,7 @@ export class WorkScope {
     const sources = this.#sources;
     if (this.#inherited) {
       this.#signal = AbortSource.signalOf(sources);
+      this.#retainInputs();
     } else {
       this.#controller = new AbortController();
       if (this.#source.reason) this.#controller.abort(this.#source.reason);
@@ -131,6 +138,12 @@ export class WorkScope {
 
   get #sources(): readonly AbortSource[] {
     return [this.#source, ...(this.#inherited ?? [])];
+  }
+
+  #retainInputs(): void {
+    if (!this.#inherited || !this.#signal || !this.isRunning) return;
+    const inputs = this.#sources.map(({ input }) => input);
+    inputsOfRunning.set(this, inputs);
   }
 
   #fail(cause: unknown): void {

@@ -156,7 +156,9 @@ describe('front labels cannot be added, changed or removed by', () => {
 
 test('a holder that releases the lock without granting it may change front labels', async () => {
   const metadata = { annotations: { [holderKey(holder)]: null }, labels: { [A]: null, [B]: '' } };
-  const response = await attack(victim, await labelledLock(), { metadata });
+  // Like the library, set renewTime: the guard identifies the writer's new timestamp by that field.
+  const spec = { renewTime: now() };
+  const response = await attack(victim, await labelledLock(), { metadata, spec });
   expect(frontLabels(accepted(response))).toEqual([B]);
 });
 

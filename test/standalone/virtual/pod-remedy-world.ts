@@ -39,6 +39,8 @@ export class PodRemedyWorld extends PodLockWorld {
 
   /** Expects that this Pod holds the lock, that no other Pod may run, and that no problem remains or returns. */
   async expectSolved(holder: string): Promise<void> {
+    // The operator's watches end at random times, so one may just be reconnecting.
+    await this.time.runUntil(() => !this.podNamed(holder).isGated, 1_000);
     await this.start(holder);
     await this.time.advance(400_000);
     expect(this.problems()).toEqual([]);
