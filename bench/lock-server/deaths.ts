@@ -14,6 +14,7 @@ const deaths = 20;
 const replicas = 3;
 /** Redis Sentinel, a peer, also detects a failure after 5 s. */
 const shortTtlSeconds = 5;
+const shortTtlFlags = ['--ttl', `${String(shortTtlSeconds)}s`];
 /** The pause before each kill. The pause is random, to avoid synchronizing with the heartbeat interval. */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
@@ -22,7 +23,7 @@ const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
  * server.
  */
 export async function killed(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'killed', replicas);
+  await using servers = await Servers.start(site, 'killed', replicas, shortTtlFlags);
   const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
   return await measureFailovers('killed', 'the process of one of 3 servers', group, {
     ms: 300,
@@ -54,10 +55,7 @@ const outageMilliseconds = 1_500;
 
 /** Measures the recovery when all servers and their supervisors are killed and new servers are started. */
 export async function outage(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'outage', replicas, [
-    '--ttl',
-    `${String(shortTtlSeconds)}s`,
-  ]);
+  await using servers = await Servers.start(site, 'outage', replicas, shortTtlFlags);
   const starts: number[] = [];
   const group = killableGroupOf(servers, replicas, (server) => servers.vanish(server));
   const kill = async (): Promise<void> => {
