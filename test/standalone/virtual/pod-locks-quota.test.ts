@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../../../harness/util/random.ts';
+import { noResponse } from '../../../src/kube/outcome.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { intercept } from '../unit/operator-world.ts';
 import { refused } from './job-lock-world.ts';
@@ -69,4 +71,36 @@ describe.each([20, 1_000])('under a full quota on Leases, with writes of %i ms',
     await world.time.advance(40_000);
     expect(used()).toBe(0);
   });
+});
+
+it('Pods take turns if a late write names a session that was deleted for the quota', async () => {
+  const world = new PodLockWorld();
+  const { requests } = await world.operate();
+  let isFull = true;
+  let lateWrite: (() => Promise<unknown>) | undefined;
+  intercept(requests, async ({ method, path, body }, send) => {
+    if (!isFull || method !== 'POST' || !path.endsWith('/leases')) return send();
+    if (lateWrite) return EXCEEDED;
+    if ((body as Lease).metadata.name !== 'database') return send();
+    lateWrite = send;
+    return noResponse('timed out');
+  });
+  await world.gated('first');
+  await world.time.advance(20_000);
+  expect(world.handler.store.list('leases')).toEqual([]);
+
+  await lateWrite?.();
+  expect(world.entries()).toEqual(['first']);
+  isFull = false;
+  await world.gated('second');
+  const ran = [];
+  for (let turn = 0; turn < 2; turn += 1) {
+    await world.time.advance(60_000);
+    ran.push(world.ungated());
+    for (const name of world.ungated()) {
+      await world.start(name);
+      await world.exit(name);
+    }
+  }
+  expect(ran.sort()).toEqual([['first'], ['second']]);
 });
