@@ -95,6 +95,27 @@ def test_an_inner_hold_stays_valid_after_the_outer_block_has_released(fake):
     assert not inner.valid
 
 
+def test_a_cleanup_around_the_outer_block_holds_its_own_lock_after_a_loss(fake):
+    cleaned = []
+
+    @fake.lock("inner")
+    def clean_up():
+        leasehold.current().check()
+        cleaned.append(leasehold.current().name)
+
+    def work():
+        try:
+            with fake.lock("outer") as held:
+                fake.lose("outer")
+                held.check()
+        finally:
+            clean_up()
+
+    with pytest.raises(leasehold.LockLost):
+        work()
+    assert cleaned == ["inner"]
+
+
 def test_an_outer_hold_does_not_keep_released_inner_holds_in_memory(fake):
     with fake.lock("outer"):
         view = weakref.ref(fake.lock("inner")(leasehold.current)())
