@@ -80,6 +80,8 @@ describe('leasehold exec', () => {
     const late = await fixture().run('exec', 'held', '--timeout', '200ms', '--', 'echo', 'no');
     expect(late).toMatchObject({ code: 76, output: '' });
     expect(late.errors).toMatch(/^leasehold: lock held was not granted within 200 ms: .*\n$/);
+    const once = await fixture().run('exec', 'held', '--timeout', '0s', '--', 'echo', 'no');
+    expect(once).toMatchObject({ code: 76, output: '' });
 
     const waiting = (): Promise<number> => fixture().waiters('held');
     for (const [signal, code] of [
