@@ -18,7 +18,7 @@ import {
   type ClientSettings,
   type FromClient,
 } from './protocol.ts';
-import { takeSample } from './sample.ts';
+import { activeResources, takeSample } from './sample.ts';
 
 /**
  * How long the client stays idle before it measures its resource usage. A lock's watch stays open for 5 s after its
@@ -27,6 +27,8 @@ import { takeSample } from './sample.ts';
 const IDLE_MS = 6_000;
 /** The IPC channel, and the connections of a session and of a renewal in flight. */
 const MAX_IDLE_HANDLES = 4;
+/** A session needs fewer. Watches that share an HTTP/2 connection show only by their timers. */
+const MAX_IDLE_TIMERS = 10;
 /**
  * How long the client works between two measurements of its resource usage. A short run uses a shorter interval, so
  * that the run still has `MIN_SAMPLES` measurements.
@@ -261,8 +263,8 @@ function leftOver(): string[] {
  */
 async function untilIdle(): Promise<void> {
   await sleep(IDLE_MS);
-  const handles = process.getActiveResourcesInfo().filter((name) => name !== 'Timeout');
-  if (handles.length > MAX_IDLE_HANDLES) await sleep(IDLE_MS);
+  const { handles, timers } = activeResources();
+  if (handles > MAX_IDLE_HANDLES || timers > MAX_IDLE_TIMERS) await sleep(IDLE_MS);
 }
 
 let operations = 0;

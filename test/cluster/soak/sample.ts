@@ -39,8 +39,6 @@ export async function takeSample(
     await new Promise((resolve) => setImmediate(resolve));
   }
   const { heapUsed, external, rss } = process.memoryUsage();
-  const resources = process.getActiveResourcesInfo();
-  const timers = resources.filter((name) => name === 'Timeout').length;
   return {
     at,
     operations,
@@ -49,14 +47,19 @@ export async function takeSample(
     external,
     rss,
     descriptors: openDescriptors(),
-    handles: resources.length - timers,
-    timers,
+    ...activeResources(),
     listeners:
       process
         .eventNames()
         .reduce((count, name) => count + process.listenerCount(name as string), 0) +
       getEventListeners(shared, 'abort').length,
   };
+}
+
+export function activeResources(): Pick<Sample, 'handles' | 'timers'> {
+  const resources = process.getActiveResourcesInfo();
+  const timers = resources.filter((name) => name === 'Timeout').length;
+  return { handles: resources.length - timers, timers };
 }
 
 function openDescriptors(): number {
