@@ -35,6 +35,19 @@ it('detects a waiter that starves while the lock is busy', () => {
   expect(() => wait(() => 'greedy')).toThrow('greedy got it 3 times while w waited');
 });
 
+it('lets readers pass a waiter that has not noticed its grant, but only for a while', () => {
+  const checker = new LivenessChecker(() => true);
+  checker.waits('x', () => true, 'w');
+  checker.check(0, 0, BOUNDS);
+  checker.served('x', 'w', 5_000);
+  const readThrice = (at: number) => () => {
+    for (const attempt of 'abc') checker.granted('x', { at, process: 'reader', attempt });
+    checker.check(at, 0, BOUNDS);
+  };
+  expect(readThrice(5_500)).not.toThrow();
+  expect(readThrice(6_500)).toThrow('reader got it 3 times while w waited');
+});
+
 it('allows timers for pending calls, but not for calls that have ended', async () => {
   const world = new World();
   new BudgetChecker(world).start();

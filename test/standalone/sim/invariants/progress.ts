@@ -35,6 +35,8 @@ interface EntryGrant {
 interface Awaited {
   readonly waits: Set<Wait>;
   readonly grants: EntryGrant[];
+  /** When each process last got its turn. */
+  readonly servedAt: Map<string, number>;
   idleSince: number | undefined;
 }
 
@@ -58,6 +60,7 @@ export class LivenessChecker {
     const awaited = this.#awaited.get(name) ?? {
       waits: new Set(),
       grants: [],
+      servedAt: new Map(),
       idleSince: undefined,
     };
     this.#awaited.set(name, awaited);
@@ -69,7 +72,13 @@ export class LivenessChecker {
   /** Records a grant, because its hold may end before the next check. */
   granted(name: string, grant: EntryGrant): void {
     this.#awaited.get(name)?.grants.push(grant);
+    this.served(name, grant.process, grant.at);
     this.reset(name);
+  }
+
+  /** Records the turn of a process. A reader may notice its grant only after other readers have come and gone. */
+  served(name: string, process: string, at: number): void {
+    this.#awaited.get(name)?.servedAt.set(process, at);
   }
 
   /** Restarts the idle time of a lock that is rightly idle now. */
@@ -102,7 +111,7 @@ export class LivenessChecker {
           const total = `${wait.stalledMs.toFixed(0)} ms in total during one wait`;
           throw new Violation('stuck', `${name}: held by nobody for ${total}`);
         }
-        if (now > wait.from + joinMs) checkNotStarved(name, wait, awaited.grants, bounds);
+        if (now > wait.from + joinMs) checkNotStarved(name, wait, awaited, bounds);
       }
     }
     this.#checkedAt = now;
@@ -112,13 +121,12 @@ export class LivenessChecker {
 function checkNotStarved(
   name: string,
   { process: waiter, from }: Wait,
-  grants: readonly EntryGrant[],
+  { grants, servedAt }: Awaited,
   { joinMs = Infinity, entriesAhead = 2 }: ProgressBounds,
 ): void {
   if (waiter === undefined) return;
   // The callers of a process share one place in the queue, and the process joins again after each of its grants.
-  const servedAt = grants.findLast(({ process }) => process === waiter)?.at ?? from;
-  const queuedAt = Math.max(from, servedAt) + joinMs;
+  const queuedAt = Math.max(from, servedAt.get(waiter) ?? from) + joinMs;
   const later = grants.slice(grants.findLastIndex(({ at }) => at <= queuedAt) + 1);
   for (const [other, own] of Map.groupBy(later, ({ process }) => process)) {
     const count = new Set(own.map(({ attempt }) => attempt)).size;

@@ -1,5 +1,6 @@
 import type { Random } from '../../../../src/util/clock.ts';
-import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../../src/protocol/record.ts';
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn } from '../../../../src/protocol/record.ts';
 import { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 import { GrantChecker } from '../invariants/claims.ts';
 import { FencedResource } from '../invariants/fenced-resource.ts';
@@ -106,6 +107,7 @@ export class World {
     this.connections = new Connections(this, this.#seed);
     this.store.observe(({ type, lease, before, writer: { process } }) => {
       this.judge({ before, after: type === 'DELETED' ? undefined : lease, process });
+      if (type === 'MODIFIED') this.#recordTurns(before, lease);
     });
     this.time.afterStep(() => {
       if (this.#broken) throw this.#broken;
@@ -188,6 +190,15 @@ export class World {
       // although the Lease has changed.
       const isOfRepeated = error instanceof Violation && CAS_INVARIANTS.has(error.invariant);
       if (!isOfRepeated || this.restoredAt === -Infinity) this.fail(error);
+    }
+  }
+
+  /** Reports the new holders of a Lease to the liveness checker. */
+  #recordTurns(before: Lease | undefined, after: Lease): void {
+    for (const { id, sessionUid } of recordIn(after)?.holders ?? []) {
+      const process = this.registry.ownerOf(sessionUid);
+      if (process === undefined || before?.metadata.annotations?.[HOLDER_PREFIX + id]) continue;
+      this.progress.served(after.metadata.name, process, this.time.now);
     }
   }
 
