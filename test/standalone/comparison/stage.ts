@@ -1,6 +1,7 @@
+import { seeded } from '../../../harness/util/random.ts';
 import type { LeaseholdEvent } from '../../../src/index.ts';
 import type { TestCluster, TestProcess } from '../../../src/testing/index.ts';
-import { pause, type Clock } from '../../../src/util/clock.ts';
+import { pause, type Clock, type Random } from '../../../src/util/clock.ts';
 import type { Build } from './build.ts';
 import type { Facts } from './facts.ts';
 import { Trace } from './trace.ts';
@@ -18,17 +19,26 @@ export interface Stage {
   /** No fault stops this clock. */
   readonly clock: Clock;
   readonly sleep: (ms: number) => Promise<void>;
+  /** Gives the same numbers on both builds, because only the program draws from it. */
+  readonly random: Random;
 }
 
 export function inTestCluster(name: string, play: (stage: Stage) => Promise<void>): Program {
   return {
     name,
-    async run(build) {
+    async run(build, seed) {
       await using cluster = new build.testing.TestCluster();
       const { clock } = cluster.process('clock').leasehold;
       const trace = new Trace(() => clock.now());
       traceProcesses(cluster, trace);
-      await play({ build, cluster, trace, clock, sleep: (ms) => pause(clock, ms) });
+      await play({
+        build,
+        cluster,
+        trace,
+        clock,
+        sleep: (ms) => pause(clock, ms),
+        random: seeded(seed),
+      });
       return { ...trace.facts };
     },
   };

@@ -33,7 +33,7 @@ class TracedCluster implements PodCluster {
   #pods = 0;
 
   constructor(stage: Stage) {
-    const { cluster, clock } = stage;
+    const { cluster, clock, random } = stage;
     this.#stage = stage;
     this.time = {
       get now() {
@@ -41,7 +41,8 @@ class TracedCluster implements PodCluster {
       },
       advance: (ms) => cluster.advance(ms),
       settled: (promise) => cluster.settled(promise),
-      schedule: (ms, task) => clock.schedule(ms, task),
+      // Without jitter, a process starts in the instant of another's release, and the order of microtasks decides.
+      schedule: (ms, task) => clock.schedule(ms * (0.99 + 0.02 * random()), task),
     };
   }
 
