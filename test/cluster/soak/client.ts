@@ -25,6 +25,8 @@ import { activeResources, takeSample } from './sample.ts';
  * last use, so the idle time must be longer than 5 s.
  */
 const IDLE_MS = 6_000;
+/** After a stall, the cleanup of writes with an unknown outcome can take 15 s. */
+const MAX_IDLE_MS = 30_000;
 /** The IPC channel, and the connections of a session and of a renewal in flight. */
 const MAX_IDLE_HANDLES = 4;
 /** A session needs fewer. Watches that share an HTTP/2 connection show only by their timers. */
@@ -262,9 +264,11 @@ function leftOver(): string[] {
  * A fault at the end of the work delays its cleanup, and so the closing of its watches. A leak outlasts the longer wait.
  */
 async function untilIdle(): Promise<void> {
-  await sleep(IDLE_MS);
-  const { handles, timers } = activeResources();
-  if (handles > MAX_IDLE_HANDLES || timers > MAX_IDLE_TIMERS) await sleep(IDLE_MS);
+  for (let waited = 0; waited < MAX_IDLE_MS; waited += IDLE_MS) {
+    await sleep(IDLE_MS);
+    const { handles, timers } = activeResources();
+    if (handles <= MAX_IDLE_HANDLES && timers <= MAX_IDLE_TIMERS) return;
+  }
 }
 
 let operations = 0;
