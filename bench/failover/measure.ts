@@ -9,6 +9,7 @@ import type { Figure } from '../report.ts';
 import { figuresOf, type Limit, samplesOf } from './cells.ts';
 import { onTwoNodes } from './cluster.ts';
 import { nodeLoss, type Sample, signalFailures } from './failures.ts';
+import { compareWithRelease } from './released.ts';
 import { rowsOf } from './rows.ts';
 
 /** All holders of a lost node run at the same time, and a node has room for only so many Pods. */
@@ -27,18 +28,21 @@ const LIMITS: readonly Limit[] = [
 /**
  * Measures the time from a holder's failure until its successor works, on two real nodes with default settings.
  * `--samples 5` sets the repetitions, and `--no-build` uses the images of the previous run.
+ * `--against 0.5.0` only compares the supervisor and the sidecar with those of that release.
  */
 export async function measure(): Promise<Figure[]> {
-  checkPeers('postgres', 'redis');
   const { values } = parseArgs({
     args: process.argv.slice(3),
     allowNegative: true,
     options: {
       samples: { type: 'string', default: '5' },
+      against: { type: 'string' },
       build: { type: 'boolean', default: true },
     },
   });
   const count = Number(values.samples);
+  if (values.against !== undefined) return compareWithRelease(values.against, count, values.build);
+  checkPeers('postgres', 'redis');
   return figuresOf(await onTwoNodes(values.build, (cluster) => collect(cluster, count)), LIMITS);
 }
 

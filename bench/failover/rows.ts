@@ -32,20 +32,21 @@ interface RowDeps {
   readonly redisPort: number;
 }
 
+export const SUPERVISED: HolderKind = {
+  name: 'supervised',
+  command: ['/app/node_modules/.bin/leasehold', 'run', '--', ...LOCK.command],
+};
+
 /** Returns the rows. Those that wait for a TTL come first, so that their waits overlap the other failovers. */
 export function rowsOf(deps: RowDeps): Row[] {
   const { operated: world, unoperated, elector, host } = deps;
-  const supervised = {
-    name: 'supervised',
-    command: ['/app/node_modules/.bin/leasehold', 'run', '--', ...LOCK.command],
-  };
   const postgres = peer('postgres', host, deps.postgresPort);
   return [
     { world: unoperated, kind: clientGo('client-go', elector, unoperated) },
     { world: unoperated, kind: { ...LOCK, name: 'no-operator' } },
     { world, kind: peer('redlock', host, deps.redisPort) },
     { world, kind: clientGo('client-go-reclaim', elector, world), optsIn: true },
-    ...[LOCK, ELECTION, supervised, PYTHON, postgres, GO, JAVA, POD_LOCK].map((kind) => ({
+    ...[LOCK, ELECTION, SUPERVISED, PYTHON, postgres, GO, JAVA, POD_LOCK].map((kind) => ({
       world,
       kind,
     })),

@@ -20,12 +20,17 @@ export function selectedLanguages(): Language[] {
  * Installs a language's client library outside of the checkout. Then builds the driver, a test program that calls the
  * library.
  *
+ * @param root - the checkout that has the client library; by default this one
  * @returns the path of the driver, which is `directory/language/driver`
  */
-export async function buildDriver(language: Language, directory: string): Promise<string> {
+export async function buildDriver(
+  language: Language,
+  directory: string,
+  root?: string,
+): Promise<string> {
   const target = join(directory, language);
   await mkdir(target, { recursive: true });
-  await runScript(language, 'build.sh', [target]);
+  await runScript(language, 'build.sh', [target], {}, root);
   return join(target, 'driver');
 }
 

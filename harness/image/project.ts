@@ -55,15 +55,20 @@ export async function buildClientsImage(
 ): Promise<void> {
   await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));
   const directory = context.path;
-  await Promise.all(LANGUAGES.map((language) => buildDriver(language, join(directory, 'drivers'))));
-  await runCommand(
-    'bash',
-    join(projectDirectory, 'harness/pods/holders/build.sh'),
-    join(directory, 'drivers'),
-  );
+  await buildDrivers(join(directory, 'drivers'));
   await copyFile(join(import.meta.dirname, 'clients.Dockerfile'), join(directory, 'Dockerfile'));
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
   await builder.build({ tag, directory, arguments: { ...base, PROJECT_IMAGE: projectImage } });
+}
+
+/**
+ * Builds the content of `/drivers` in the image of `buildClientsImage`.
+ *
+ * @param root - the checkout that has the client libraries
+ */
+export async function buildDrivers(directory: string, root = projectDirectory): Promise<void> {
+  await Promise.all(LANGUAGES.map((language) => buildDriver(language, directory, root)));
+  await runCommand('bash', join(root, 'harness/pods/holders/build.sh'), directory);
 }
 
 /**

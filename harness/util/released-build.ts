@@ -50,7 +50,8 @@ async function buildReleased(commit: string, build: readonly string[]): Promise<
   }
 }
 
-async function extract(commit: string, directory: string): Promise<void> {
+/** Writes the files of a commit into an existing directory. */
+export async function extract(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'archive.tar');
   try {
     await run('git', ['archive', '--output', archive, commit], { cwd: ROOT });

@@ -63,6 +63,11 @@ export type Release = keyof typeof RELEASES;
 
 export const COMMITS = Object.keys(RELEASES) as Release[];
 
+/** Returns the last released commit of a version such as `0.5.0`. */
+export function commitOf(version: string): Release | undefined {
+  return COMMITS.findLast((commit) => RELEASES[commit].version === version);
+}
+
 /** The releases that this run builds and tests. The tiers of CI divide them by `LEASEHOLD_RELEASES`. */
 export const TESTED_COMMITS = select(process.env.LEASEHOLD_RELEASES ?? 'all');
 

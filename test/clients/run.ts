@@ -4,14 +4,19 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtempDisposable } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { textOf } from '../../src/util/errors.ts';
 import { DIST, buildIfChanged } from '../support/built.ts';
 import { Cluster } from './cluster.ts';
-import { runScript, selectedLanguages, type Language } from '../../harness/clients/languages.ts';
+import {
+  buildDriver,
+  runScript,
+  selectedLanguages,
+  type Language,
+} from '../../harness/clients/languages.ts';
 import { extractReleased, useCurrentSources } from './released-packages.ts';
 
 const { values, positionals } = parseArgs({
@@ -34,10 +39,7 @@ async function checkReleased(): Promise<boolean[]> {
   const [root, drivers] = [join(temporary.path, 'root'), join(temporary.path, 'drivers')];
   await extractReleased(root);
   const passed = await checkPackages('the released tests of the released package', root);
-  for (const language of languages) {
-    await mkdir(join(drivers, language), { recursive: true });
-    await runScript(language, 'build.sh', [join(drivers, language)], {}, root);
-  }
+  for (const language of languages) await buildDriver(language, drivers, root);
   passed.push(await runScenarios(['scenarios.test.ts'], { LEASEHOLD_DRIVERS: drivers }));
   await useCurrentSources(root);
   return [...passed, ...(await checkPackages('the released tests of the current package', root))];

@@ -15,11 +15,15 @@ export interface HolderKind {
   readonly ttl?: string;
   /** Maps paths in the container to paths on this machine. */
   readonly mounts?: Readonly<Record<string, string>>;
+  /** A built `dist` on this machine. It replaces the library and the commands of the images, also in the sidecar. */
+  readonly dist?: string;
   /** Overrides fields of the Pod's spec. */
   readonly spec?: object;
   /** Translates the output of a program that prints other events. */
   readonly parseLine?: (line: Line) => Line;
 }
+
+const DIST = '/app/node_modules/leasehold/dist';
 
 function inNode(name: string): HolderKind {
   return { name, command: ['node', 'holder.ts', name] };
@@ -70,6 +74,7 @@ export function holderPod(
     [workingDir]: import.meta.dirname,
     '/records': records,
     ...kind.mounts,
+    ...(kind.dist === undefined ? {} : { [DIST]: kind.dist }),
   }).map(([mountPath, path], index) => ({ name: `v${String(index)}`, mountPath, path }));
   const fence = { fieldRef: { fieldPath: `metadata.annotations['${FENCE_ANNOTATION}']` } };
   const main = {
@@ -89,6 +94,11 @@ export function holderPod(
       readOnly: path !== records,
     })),
   };
+  const sidecar = {
+    ...sidecarContainer(),
+    image,
+    volumeMounts: main.volumeMounts.filter(({ mountPath }) => mountPath === DIST),
+  };
   const isPodLock = kind.uses === 'pod-lock';
   return {
     metadata: {
@@ -99,7 +109,7 @@ export function holderPod(
     spec: {
       serviceAccountName: 'application',
       nodeSelector: { 'kubernetes.io/hostname': node },
-      initContainers: kind.uses === 'sidecar' ? [{ ...sidecarContainer(), image }] : [],
+      initContainers: kind.uses === 'sidecar' ? [sidecar] : [],
       containers: [main],
       volumes: mounts.map(({ name, path }) => ({ name, hostPath: { path } })),
       ...(isPodLock ? { restartPolicy: 'Never', schedulingGates: [{ name: LOCK_GATE }] } : {}),

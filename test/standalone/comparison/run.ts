@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Worker } from '../../../harness/process/worker.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
-import { COMMITS, RELEASES } from '../../../harness/util/releases.ts';
+import { commitOf, RELEASES } from '../../../harness/util/releases.ts';
 import { explains, type Approval } from './approval.ts';
 import { APPROVED, APPROVED_SINCE } from './approved.ts';
 import { differencesOf, type Difference, type Facts } from './facts.ts';
@@ -55,7 +55,7 @@ if (failures > 0 || unused.length > 0) {
 
 /** @param version - a released version, or undefined for the checkout */
 async function start(version: string | undefined): Promise<Worker> {
-  const commit = COMMITS.findLast((one) => RELEASES[one].version === version);
+  const commit = version === undefined ? undefined : commitOf(version);
   if (version !== undefined && !commit) exitWithUsage(`${version} is no released version.`);
   const worker = new Worker(join(import.meta.dirname, 'worker.ts'), [], {
     NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
