@@ -127,7 +127,11 @@ def reuse_descriptors(unread=b"unread"):
 
 
 def a_thread_awaits_a_response():
-    return any(each.f_code.co_name == "await_response" for each in sys._current_frames().values())
+    """Waits out the ping of a reserved connection, which would race with `reuse_descriptors`."""
+    frames = sys._current_frames().values()
+    stacks = [[frame.f_code.co_name for frame, _ in traceback.walk_stack(top)] for top in frames]
+    is_pinging = any("_warm" in stack for stack in stacks)
+    return not is_pinging and any(stack[0] == "await_response" for stack in stacks)
 
 
 def closing_descriptors_ends_a_hold():
