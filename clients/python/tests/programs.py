@@ -127,7 +127,7 @@ def reuse_descriptors(unread=b"unread"):
 
 
 def a_thread_awaits_a_response():
-    """Waits out the ping of a reserved connection, which would race with `reuse_descriptors`."""
+    """False during the ping of a reserved connection, which races with `reuse_descriptors`."""
     frames = sys._current_frames().values()
     stacks = [[frame.f_code.co_name for frame, _ in traceback.walk_stack(top)] for top in frames]
     is_pinging = any("_warm" in stack for stack in stacks)

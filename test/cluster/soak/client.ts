@@ -29,7 +29,7 @@ const IDLE_MS = 6_000;
 const MAX_IDLE_MS = 30_000;
 /** The IPC channel, and the connections of a session and of a renewal in flight. */
 const MAX_IDLE_HANDLES = 4;
-/** A session needs fewer. Watches that share an HTTP/2 connection show only by their timers. */
+/** An idle client has fewer timers. Open watches that share an HTTP/2 connection add timers, but no handles. */
 const MAX_IDLE_TIMERS = 10;
 /**
  * How long the client works between two measurements of its resource usage. A short run uses a shorter interval, so

@@ -55,7 +55,7 @@ export function report(result: SoakResult, commit: string): string {
     '',
     'One client uses every feature at a steady rate, on the embedded API server, and competes with another client. The',
     'API server breaks its connections, stops responding, revokes its session and compacts its history. Every half minute the',
-    'client idles for 6 s, collects garbage and counts its resources. At the end it is closed. The process must then exit',
+    'client idles for 6 to 30 s, collects garbage and counts its resources. At the end it is closed. The process must then exit',
     'by itself, and no session or lock may be left, except those of clients that were closed while the API server was',
     `silent: they expire by their ttl. Here there were ${String(lapsed)}.`,
     '',
