@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -68,4 +69,12 @@ export class Cluster implements AsyncDisposable {
 
 export async function untilWaitedFor(lock: Lock): Promise<void> {
   await eventually(`a waiter for ${lock.name}`, async () => (await lock.status()).waiting > 0);
+}
+
+/**
+ * Lets a rival time out between two renewals of a hold of 18 s. Call it after a renewal and before a release in a rush:
+ * a proxy sees the response before the client does, and until then the renewal occupies its reserved connection.
+ */
+export async function assertHeldBetweenRenewals(lock: Lock): Promise<void> {
+  await assert.rejects(lock.acquire({ timeout: '2s' }), { code: 'TIMEOUT' });
 }

@@ -6,7 +6,13 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { onlyIf } from '../support/conditions.ts';
 import { startReal } from './backend.ts';
-import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
+import {
+  Cluster,
+  assertHeldBetweenRenewals,
+  SHORT_TTL,
+  untilWaitedFor,
+  type Sidecar,
+} from './cluster.ts';
 import { APIS, fenceOf, unique } from '../../harness/clients/driver.ts';
 
 /** The acquisition timeout in milliseconds, long enough not to expire on a busy machine. */
@@ -60,6 +66,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
       const renewed = sentInRush('PUT').filter(({ status }) => status === 200);
       return new Set(renewed.map(({ url }) => url.pathname)).size === names.length;
     });
+    await Promise.all(names.map((name) => assertHeldBetweenRenewals(cluster.node.lock(name))));
     for (const name of names) await driver.ok('release', { h: name });
     expect(proxy.successes('DELETE')).toBe(names.length);
     expect(new Set(sentInRush('PUT').map(({ connection }) => connection)).size).toBe(reserved);

@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually, Program } from '../../harness/process/program.ts';
-import { Cluster, untilWaitedFor, type Sidecar } from './cluster.ts';
+import { assertHeldBetweenRenewals, Cluster, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { unique } from '../../harness/clients/driver.ts';
 import { selectedLanguages, type Language } from '../../harness/clients/languages.ts';
 import { FaultProxy } from './proxy.ts';
@@ -126,11 +126,13 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
     it('renews and releases its lock during a rush', async () => {
       using proxy = await FaultProxy.start(sidecar.url);
       const program = start(proxy.url);
-      expect(await send(program, `${unique('rush')} 60s 18s`)).toMatch(/^held/);
+      const lock = cluster.node.lock(unique('rush'));
+      expect(await send(program, `${lock.name} 60s 18s`)).toMatch(/^held/);
       // The single file for Java has no spare connection.
       await proxy.startRush(language === 'java' ? 1 : 2);
       const before = proxy.successes('PUT');
       await eventually('a renewal', () => proxy.successes('PUT') > before);
+      await assertHeldBetweenRenewals(lock);
       expect(await send(program, 'end')).toBe('released');
       expect(proxy.successes('DELETE')).toBe(1);
     });
