@@ -127,11 +127,12 @@ def reuse_descriptors(unread=b"unread"):
 
 
 def a_thread_awaits_a_response():
-    """False during the ping of a reserved connection, which races with `reuse_descriptors`."""
+    """False while any thread runs or pings, because it would race with `reuse_descriptors`."""
     frames = sys._current_frames().values()
     stacks = [[frame.f_code.co_name for frame, _ in traceback.walk_stack(top)] for top in frames]
     is_pinging = any("_warm" in stack for stack in stacks)
-    return not is_pinging and any(stack[0] == "await_response" for stack in stacks)
+    busy = {stack[0] for stack in stacks} - {"wait", "a_thread_awaits_a_response"}
+    return not is_pinging and busy == {"await_response"}
 
 
 def closing_descriptors_ends_a_hold():
