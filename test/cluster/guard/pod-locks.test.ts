@@ -69,6 +69,18 @@ async function untilQueued(lock: string, count: number): Promise<string[]> {
   return queue.map((entry) => podOfEntry(entry)?.name ?? 'process');
 }
 
+/**
+ * Lets a Pod join the queue and leave it, which shows that the operator has seen the other waiters. Until then, a new
+ * Pod may get the same `seen` as one of them, and go first.
+ */
+async function untilOperatorHasSeenQueue(lock: string, waiters: number): Promise<void> {
+  const probe = `${lock}-probe`;
+  await createGatedPod(probe, lock);
+  await untilQueued(lock, waiters + 1);
+  await guarded.cluster.expect('DELETE', podPath(probe));
+  await untilQueued(lock, waiters);
+}
+
 describe("the operator, with the chart's permissions", () => {
   let program: Program;
 
@@ -99,6 +111,7 @@ describe("the operator, with the chart's permissions", () => {
       expect(await leasehold.lock(version).tryAcquire()).toBeUndefined();
       const acquiring = leasehold.lock(version).acquire();
       await untilQueued(version, 1);
+      await untilOperatorHasSeenQueue(version, 1);
       await createGatedPod(second, version);
       await untilQueued(version, 2);
       await createGatedPod(third, version);
