@@ -74,6 +74,7 @@ export async function untilWaitedFor(lock: Lock): Promise<void> {
 /**
  * Lets a rival time out between two renewals of a hold of 18 s. Call it after a renewal and before a release in a rush:
  * a proxy sees the response before the client does, and until then the renewal occupies its reserved connection.
+ * The wait is fixed, because no event shows in all languages that the client has read the response.
  */
 export async function assertHeldBetweenRenewals(lock: Lock): Promise<void> {
   await assert.rejects(lock.acquire({ timeout: '2s' }), { code: 'TIMEOUT' });

@@ -70,8 +70,8 @@ async function untilQueued(lock: string, count: number): Promise<string[]> {
 }
 
 /**
- * Lets a Pod join the queue and leave it, which shows that the operator has seen the other waiters. Until then, a new
- * Pod may get the same `seen` as one of them, and go first.
+ * Lets a Pod join the queue and leave it, so that the operator's Lease watch can catch up. While that watch lags, a new
+ * Pod may get the same `seen` as an earlier waiter, and go first.
  */
 async function untilOperatorHasSeenQueue(lock: string, waiters: number): Promise<void> {
   const probe = `${lock}-probe`;
