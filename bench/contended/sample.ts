@@ -10,8 +10,11 @@ import type { Site } from '../site.ts';
 import type { Turn, Workload } from './workload.ts';
 
 const minWarmUpMilliseconds = 3_000;
-/** All processes start at once, and a long queue reaches its steady state only after a few rounds. */
-const warmUpMillisecondsPerProcess = 150;
+/**
+ * All processes start at once, so their watches are unfiltered in the first rounds. The warm-up must cover these rounds
+ * even on a slow machine, where they are several times slower than later ones.
+ */
+const warmUpMillisecondsPerProcess = 500;
 export const windowMilliseconds = 8_000;
 
 /** A handover is a turn that follows the turn of another process. */
