@@ -57,6 +57,11 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  ac67dd7e1b8c: {
+    version: '0.7.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;

@@ -79,7 +79,7 @@ test('--reuse-values from a release without Pod locks leaves them off, and one v
   await site.helm('uninstall', 'reused', '-n', home);
 });
 
-test.each(tested('0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e', 'c2038838'))(
+test.each(tested('0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e', 'c2038838', 'ac67dd7e'))(
   'an upgrade from commit %s, and its rollback, keep Pod locks on',
   async (commit) => {
     const home = await site.cluster.createNamespace();
