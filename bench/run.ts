@@ -19,6 +19,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'one lock that up to 64 processes request; further arguments select scenarios; with --remote, 5 ms away from an etcd that syncs',
     () => import('./contended/measure.ts'),
   ],
+  crowd: [
+    'up to 500 new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; with --guard, under the guard',
+    () => import('./crowd/measure.ts'),
+  ],
   'queue-designs': [
     'prototypes of the queue of a busy lock',
     () => import('./contended/designs.ts'),

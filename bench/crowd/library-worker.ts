@@ -1,0 +1,69 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { serve } from '../../harness/process/worker.ts';
+import { monotonic } from '../../harness/util/statistics.ts';
+import type * as Library from '../../src/index.ts';
+import { HOLD_MS, LOCK, TIMEOUT_MS, type Call, type Completion } from './scenarios.ts';
+
+export interface Clients {
+  /** The path of the library's entry point. */
+  readonly library: string;
+  readonly namespace: string;
+  readonly pods: readonly { readonly name: string; readonly kubeconfig: string }[];
+}
+
+const clients: Library.Leasehold[] = [];
+const stopping = new AbortController();
+const limit = { timeout: TIMEOUT_MS };
+let losses = 0;
+
+const calls: Record<Call, (client: Library.Leasehold) => Promise<unknown>> = {
+  lock: (client) => client.lock(LOCK).run(() => sleep(HOLD_MS), limit),
+  read: (client) => client.readWriteLock(LOCK).read.run(() => sleep(1_000), limit),
+  permit: (client) => client.semaphore(LOCK, { permits: 10 }).run(() => sleep(1_000), limit),
+  join: (client) => client.group(LOCK).join({ signal: AbortSignal.timeout(TIMEOUT_MS) }),
+  add: (client) => client.counter(LOCK).add(1),
+  wait: (client) => Promise.race([client.lock(LOCK).acquire(), sleep(20_000)]),
+  close: (client) => client.close(),
+};
+
+function onEvent({ type }: Library.LeaseholdEvent): void {
+  if (type.endsWith('lost')) losses += 1;
+}
+
+/** Takes the lock until the loops end, and returns the longest time that it took. */
+async function loop(client: Library.Leasehold, pauseMs: number): Promise<number> {
+  let longestMs = 0;
+  while (!stopping.signal.aborted) {
+    const start = monotonic();
+    const held = await client.lock(LOCK).acquire(limit);
+    longestMs = Math.max(longestMs, monotonic() - start);
+    await sleep(HOLD_MS);
+    await held.release();
+    if (pauseMs > 0) await sleep(pauseMs);
+  }
+  return longestMs;
+}
+
+serve({
+  async connect({ library, namespace, pods }: Clients) {
+    const { connect } = (await import(pathToFileURL(library).href)) as typeof Library;
+    for (const { name, kubeconfig } of pods) {
+      clients.push(await connect({ kubeconfig, namespace, identity: name, onEvent }));
+    }
+  },
+  run: (call: Call): Promise<Completion[]> =>
+    Promise.all(clients.map((client) => calls[call](client).then(monotonic, () => null))),
+  async holdAndLead() {
+    for (const client of clients) {
+      await client.lock('held').acquire();
+      await client.election('leader').acquire();
+    }
+  },
+  loop: (pauseMs: number) => Promise.all(clients.map((client) => loop(client, pauseMs))),
+  endLoops: () => stopping.abort(),
+  losses: () => losses,
+  async stop() {
+    await Promise.all(clients.map((client) => client.close()));
+  },
+});

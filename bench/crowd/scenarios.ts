@@ -1,0 +1,32 @@
+/** What each client of a crowd does, once. */
+export type Call = 'lock' | 'read' | 'permit' | 'join' | 'add' | 'wait' | 'close';
+
+export interface Scenario {
+  readonly call: Call;
+  /** Runs before the measurement. */
+  readonly setup?: Call;
+  /** The share of the clients that run the newest release instead of the checkout. */
+  readonly released?: number;
+  /** The number of further clients that take the lock in a loop. */
+  readonly busy?: number;
+}
+
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  lock: { call: 'lock' },
+  busy: { call: 'lock', busy: 4 },
+  mixed: { call: 'lock', released: 0.5 },
+  readers: { call: 'read' },
+  semaphore: { call: 'permit' },
+  join: { call: 'join' },
+  leave: { setup: 'join', call: 'close' },
+  'give-up': { setup: 'wait', call: 'close' },
+  counter: { call: 'add' },
+};
+
+export const LOCK = 'crowded';
+export const HOLD_MS = 20;
+/** Ends a run that has collapsed. */
+export const TIMEOUT_MS = 120_000;
+
+/** When a call succeeded, on the machine's monotonic clock; null if it failed. */
+export type Completion = number | null;
