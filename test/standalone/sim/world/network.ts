@@ -150,14 +150,18 @@ class RoundTrip<T> {
     const leavesAt = this.#host.reached;
     const leaves = leavesAt - world.time.now;
     const arrive = (there: number, back: number | undefined): void => {
-      world.time.schedule(leaves + there, () => {
-        if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
-        if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
+      const handle = (): void => {
         const outcome = this.#outcomeOf(request, serve);
         request.result = outcome;
         world.landed(request);
         if (back === undefined) dropResponse(outcome);
         else this.#respond(outcome, back);
+      };
+      world.time.schedule(leaves + there, () => {
+        if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
+        if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
+        if (world.load) world.load.admit(request, handle);
+        else handle();
       });
     };
     const lost = (after: number | undefined): void => {

@@ -15,6 +15,7 @@ import { Registry } from './registry.ts';
 import { READS, type Fault, type SentRequest } from './network.ts';
 import { VirtualProcess, type ProcessOptions } from './process.ts';
 import { seedOf, seeded } from '../../../../harness/util/random.ts';
+import type { ServerLoad } from './server-load.ts';
 import { FIRST_REVISION, LeaseStore } from './store.ts';
 import { microtaskDrainer } from './ticks.ts';
 import type { OpenWatch } from './watch-connection.ts';
@@ -89,6 +90,8 @@ export class World {
   hesitation: (() => number) | undefined;
   /** Returns the one-way network latency, in ms. */
   latency: () => number = () => 1;
+  /** Without it, the API server handles each request at once. */
+  load: ServerLoad | undefined;
   readonly #injected: ((request: SentRequest) => Fault | undefined)[] = [];
   readonly #seed: number;
   #broken: Error | undefined;
