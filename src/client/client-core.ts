@@ -16,6 +16,7 @@ import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { Groups } from '../primitives/group/group.ts';
 import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
 import { LabelPolicy } from '../primitives/lock/label-policy.ts';
+import { LeaveSpreader } from '../primitives/lock/leave-spreader.ts';
 import { Locks } from '../primitives/lock/locks.ts';
 import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { Schedules } from '../primitives/schedule/job.ts';
@@ -118,6 +119,7 @@ export class ClientCore {
       deaths: new DeathDetector(api, deps),
       holdWatches: { left: MAX_HOLD_WATCHES },
       labelPolicy: new LabelPolicy(deps.clock),
+      leaves: new LeaveSpreader(this.#ending.signal),
       reportedDeadlocks: new Set<string>(),
       tasks: new TaskTracker(),
       status: statusReader({ api, requests, clock: deps.clock }, this.#ending.signal),

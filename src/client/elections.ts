@@ -126,7 +126,7 @@ function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListe
   return async (election, candidate, signal) => {
     const more = candidateFields(candidate);
     const name = candidatesOf(election);
-    const list = locks.lock(name, { mode: 'shared', more });
+    const list = locks.lock(name, { mode: 'shared', more, contenders: 'many' });
     while (!signal.aborted) {
       try {
         const held = await list.acquire({ signal });

@@ -43,6 +43,7 @@ export class LeaseView {
   #watches: readonly RunningWatch[] = [];
   #watchFailure: Failure | undefined;
   #retainCount = 0;
+  #isSuspended = false;
   #stopPolling: (() => void) | undefined;
 
   constructor(api: LeaseApi, name: string, deps: { clock: Clock; random: Random }) {
@@ -119,6 +120,7 @@ export class LeaseView {
    * @param labelSelector - filters the watch. While the view is not {@link synced}, the caller must then poll
    */
   startWatch(labelSelector?: string): void {
+    this.#isSuspended = false;
     if (this.watching && this.#watches.at(-1)?.status.labelSelector === labelSelector) return;
     // The failure of the previous watch may no longer apply.
     this.#watchFailure = undefined;
@@ -142,7 +144,21 @@ export class LeaseView {
   }
 
   stopWatch(): void {
+    this.#isSuspended = false;
     this.#stopWatchesExcept(undefined);
+  }
+
+  /** Whether a subscriber polls the Lease instead of watching it. Starting or stopping the watch ends that. */
+  get isSuspended(): boolean {
+    return this.#isSuspended;
+  }
+
+  /** Stops the watch for a subscriber that will poll, unless anybody else needs it. Returns whether it has stopped. */
+  suspendWatch(): boolean {
+    if (this.#listeners.size > 1 || this.#retainCount > 0) return false;
+    this.stopWatch();
+    this.#isSuspended = true;
+    return true;
   }
 
   /**

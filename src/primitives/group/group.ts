@@ -77,7 +77,12 @@ export class Group {
     this.name = original;
     const name = leaseName(original);
     const view = new LeaseView(context.api, name.lease, context.deps);
-    this.#target = { context, name, spec: { mode: 'shared', more: MEMBER_FIELD }, view };
+    this.#target = {
+      context,
+      name,
+      spec: { mode: 'shared', more: MEMBER_FIELD, contenders: 'many' },
+      view,
+    };
     this.#retryPolicy = new RetryPolicy(context, name.lease, { what: this.#description });
   }
 

@@ -1,5 +1,6 @@
 import { LeaseholdError } from '../../util/errors.ts';
-import { positionFor, type LockRecord } from '../../protocol/record.ts';
+import { positionFor, recordIn, type LockRecord } from '../../protocol/record.ts';
+import type { RecordChange } from '../../protocol/settle.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../../kube/outcome.ts';
 import { guardReportsFull, guardReportsPrincipalLimit } from '../../kube/principal.ts';
@@ -8,6 +9,7 @@ import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { FullQueue, MAX_WAITERS } from './full-queue.ts';
+import { JoinBackoff } from './join-backoff.ts';
 import { WaitScheduler } from './wait-scheduler.ts';
 import type { Rejoined } from './rejoin.ts';
 import { WaitMonitor } from './wait-monitor.ts';
@@ -127,6 +129,7 @@ class Acquisition {
   readonly #wakeup = new Wakeup();
   readonly #monitor: WaitMonitor;
   readonly #fullQueue: FullQueue;
+  readonly #joinBackoff: JoinBackoff;
   readonly #scheduler: WaitScheduler;
   readonly #retryPolicy: RetryPolicy;
   readonly #signal: AbortSignal;
@@ -153,6 +156,7 @@ class Acquisition {
     this.#scheduler = new WaitScheduler(target, this.#wakeup, firstWrite?.changes);
     this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
     this.#fullQueue = new FullQueue(target);
+    this.#joinBackoff = new JoinBackoff(target);
     const { lease } = target.name;
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
@@ -179,7 +183,9 @@ class Acquisition {
         if (signal.aborted) throw abortedError();
         if (!session.valid) return undefined;
         const grant = await this.#step(() => this.#round());
-        if (grant) return grant;
+        if (!grant) continue;
+        this.#joinBackoff.onGranted();
+        return grant;
       }
     } catch (error) {
       await this.#withdraw();
@@ -190,7 +196,7 @@ class Acquisition {
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
       this.#monitor.stop();
-      this.#scheduler.stopPolling();
+      this.#scheduler.stop();
     }
   }
 
@@ -198,7 +204,10 @@ class Acquisition {
   async #withdraw(): Promise<void> {
     const joinedUid = this.#joinedUid;
     this.#attempt.leave();
-    if (joinedUid !== undefined) await leaveQueue(this.#target, this.#attempt, joinedUid);
+    const spreading = this.#target.context.leaves.tryLeave(this.#target, this.#attempt);
+    const hasLeft = spreading !== undefined && (await spreading);
+    if (joinedUid !== undefined && !hasLeft)
+      await leaveQueue(this.#target, this.#attempt, joinedUid);
     if (joinedUid !== undefined || this.#attempt.doubtful) {
       await release(this.#target, this.#attempt);
     } else {
@@ -212,7 +221,8 @@ class Acquisition {
     if (!view.known || this.#scheduler.isStale) return this.#untilFresh();
     const found = await this.#locate();
     if (!found) return undefined;
-    this.#monitor.check(found);
+    this.#joinBackoff.observe('record' in found ? found.record : undefined);
+    this.#monitor.check(found, found.kind === 'absent' ? this.#joinBackoff.arrivalAt : undefined);
     switch (found.kind) {
       case 'missing':
         this.#scheduler.removeFilter();
@@ -256,41 +266,64 @@ class Acquisition {
   }
 
   async #create(): Promise<Grant | undefined> {
+    const delayMs = this.#joinBackoff.delayMs(0, true);
+    if (delayMs > 0) return this.#waitToJoin(delayMs);
     const created = await createInTurn(this.#target, this.#attempt, this.#signal);
     return 'failure' in created ? this.#afterFailedCreate(created) : created;
   }
 
-  async #afterFailedCreate({ failure, changes }: CreateFailure): Promise<undefined> {
+  async #afterFailedCreate({ failure, changes, roundTripMs }: CreateFailure): Promise<undefined> {
     markIfInDoubt(this.#target, this.#attempt, 'create', failure);
-    // A conflict means that the Lease exists, so the lock is held. Mark the cache as stale, unless the watch has
-    // already delivered the Lease.
-    if (isConflict(failure)) this.#scheduler.onConflict(changes);
-    // A request that `createInTurn()` has dropped is no error to report: the attempt is over.
-    else if (failure.kind === 'refused' || !failure.isOverloaded)
-      await this.#backOff(failure, 'create');
+    if (!isConflict(failure)) {
+      // A request that `createInTurn()` has dropped is no error to report: the attempt is over.
+      if (failure.kind === 'refused' || !failure.isOverloaded)
+        await this.#backOff(failure, 'create');
+    } else if (this.#joinBackoff.isCrowded) {
+      await this.#afterConflict(roundTripMs);
+    } else {
+      // The Lease exists, so the lock is held. Mark the cache as stale, unless the watch has already delivered the Lease.
+      this.#scheduler.onConflict(changes);
+      this.#joinBackoff.onCreateConflict(roundTripMs);
+    }
   }
 
   async #joinOrStayOut(found: AttemptPosition & { kind: 'absent' }): Promise<Grant | undefined> {
-    this.#firstSeenVersion ??= found.version;
-    if (hasConflictingSpec(this.#target, found.record)) {
-      await checkNoConflictingSpec(this.#target, found.record, this.#signal);
+    const { record } = found;
+    const seen = (this.#firstSeenVersion ??= found.version);
+    if (hasConflictingSpec(this.#target, record)) {
+      await checkNoConflictingSpec(this.#target, record, this.#signal);
     }
-    if (await this.#settleIfDue(found)) return undefined;
-    const waiting = found.record.queue.length;
-    if (this.#fullQueue.isPrincipalLimited(found.record, this.#attempt.session.principal)) {
+    const position = positionFor(record, { id: this.#attempt.id, seen });
+    const grant = directGrant(this.#target, this.#attempt, record);
+    const delayMs = this.#joinBackoff.delayMs(position, grant !== undefined);
+    // A waiter that backs off leaves ordinary grants to those in the queue.
+    const maySettle =
+      !this.#joinBackoff.isContending || record.holders.some(this.#target.context.deaths.isDead);
+    if (maySettle && (await this.#settleIfDue(found))) return undefined;
+    if (delayMs > 0) return this.#waitToJoin(delayMs);
+    const waiting = record.queue.length;
+    if (this.#fullQueue.isPrincipalLimited(record, this.#attempt.session.principal)) {
       return this.#waitOutside(waiting);
     }
-    if (await this.#enter(found.record)) return undefined;
-    const position = positionFor(found.record, {
-      id: this.#attempt.id,
-      seen: this.#firstSeenVersion,
-    });
+    if (grant && this.#mayEnter) return this.#enter(record, grant);
     if (position >= MAX_WAITERS) this.#fullQueue.stayOut(waiting);
-    if (this.#fullQueue.rejoinInMs > 0 && waiting > 0) return this.#waitOutside(waiting);
-    return this.#join(found.record);
+    const isNeeded = waiting === 0 || this.#joinBackoff.isNearFront(position);
+    if (this.#fullQueue.rejoinInMs > 0 && !isNeeded) return this.#waitOutside(waiting);
+    return this.#join(record, seen);
+  }
+
+  async #waitToJoin(delayMs: number): Promise<undefined> {
+    if (this.#joinBackoff.shouldPoll && this.#target.view.suspendWatch()) {
+      const roundTripMs = await this.#scheduler.pollAfter(delayMs, this.#signal);
+      if (roundTripMs !== undefined) this.#joinBackoff.onPolled(roundTripMs);
+    } else {
+      await this.#scheduler.waitOutside(0, Math.min(delayMs, this.#monitor.nextCheckInMs));
+    }
   }
 
   async #waitOutside(waiting: number): Promise<undefined> {
+    const delayMs = this.#joinBackoff.onFullQueue();
+    if (delayMs < Infinity) return this.#waitToJoin(delayMs);
     const { rejoinInMs } = this.#fullQueue;
     const { nextCheckInMs } = this.#monitor;
     // After the delay, this waiter competes for the next free slot, so it must not defer watch events.
@@ -298,34 +331,57 @@ class Acquisition {
     else await this.#scheduler.waitOutside(waiting, Math.min(rejoinInMs, nextCheckInMs));
   }
 
-  /**
-   * Tries to become a holder with a single write, without joining the queue. Sends
-   * nothing if this attempt would have to wait. Returns whether a write was sent.
-   */
-  async #enter(record: LockRecord): Promise<boolean> {
-    if (this.#enterConflicts >= MAX_ENTER_CONFLICTS) return false;
-    const settlement = directGrant(this.#target, this.#attempt, record);
-    if (!settlement) return false;
-    // Set this before the write, so that `#withdraw()` removes the entry if the caller gives up meanwhile.
-    this.#joinedUid = record.uid;
-    const outcome = await writeSettlement(this.#target, record, settlement);
-    if (outcome.kind === 'done') return true;
+  /** After a backoff, the waiter has no time left for further conflicts. */
+  get #mayEnter(): boolean {
+    const { isConditional, hasConflicted } = this.#joinBackoff;
+    return isConditional || (!hasConflicted && this.#enterConflicts < MAX_ENTER_CONFLICTS);
+  }
+
+  /** Tries to become a holder with a single write, without joining the queue. */
+  async #enter(record: LockRecord, grant: RecordChange): Promise<undefined> {
+    const outcome = await this.#addEntry(record, () =>
+      writeSettlement(this.#target, record, grant),
+    );
+    if (!outcome || outcome.kind === 'done') return;
     markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);
     if (isConflict(outcome) || isMissing(outcome)) this.#enterConflicts += 1;
     await this.#afterFailedEntry(outcome, record, 'join the holders of');
-    return true;
   }
 
-  async #join(record: LockRecord): Promise<undefined> {
-    const { context, name, view } = this.#target;
+  /** Sends a write that adds this attempt. Returns undefined after a conflict that the join backoff handles. */
+  async #addEntry<T>(
+    record: LockRecord,
+    write: () => Promise<Outcome<T>>,
+  ): Promise<Outcome<T> | undefined> {
+    const { clock } = this.#target.context.deps;
+    const earlierUid = this.#joinedUid;
+    // Set this before the write, so that `#withdraw()` removes the entry if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
-    const outcome = await join(
-      this.#target,
-      this.#attempt,
-      record,
-      this.#firstSeenVersion ?? 0n,
-      this.#signal,
+    const sentAt = clock.now();
+    const outcome = await write();
+    if (!this.#joinBackoff.isConditional || !isConflict(outcome)) return outcome;
+    // Nothing was added, so a crowd that gives up need not send any leaves.
+    if (!this.#attempt.doubtful) this.#joinedUid = earlierUid;
+    await this.#afterConflict(clock.now() - sentAt);
+    return undefined;
+  }
+
+  async #afterConflict(roundTripMs: number): Promise<void> {
+    if (this.#joinBackoff.isCrowded) await this.#reread();
+    this.#joinBackoff.onConflict(roundTripMs, recordIn(this.#target.view.state()?.lease));
+  }
+
+  async #join(record: LockRecord, seen: bigint): Promise<undefined> {
+    const { context, name, view } = this.#target;
+    const options = {
+      seen,
+      isConditional: this.#joinBackoff.isConditional,
+      queueSignal: this.#signal,
+    };
+    const outcome = await this.#addEntry(record, () =>
+      join(this.#target, this.#attempt, record, options),
     );
+    if (!outcome) return;
     // Concurrent joins can reach the guard's limit for a moment. If holders fill the record, the caller gets the error.
     const isFull = outcome.kind === 'refused' && guardReportsFull(outcome.message);
     if (isFull && record.holders.length < MAX_WAITERS) {
@@ -340,6 +396,7 @@ class Acquisition {
     }
     this.#retryPolicy.reset();
     this.#fullQueue.onJoined();
+    this.#joinBackoff.onJoined();
     view.wrote(outcome.body);
     const found = locateAttempt(view, this.#attempt);
     if (found.kind !== 'waiting') return;
@@ -368,6 +425,7 @@ class Acquisition {
     const outcome = await settleNow(this.#target, found.record, settlement);
     if (outcome.kind === 'done') this.#retryPolicy.reset();
     else await this.#afterFailure(outcome, 'settle');
+    if (isConflict(outcome)) this.#monitor.onSettleConflict();
     return true;
   }
 
@@ -380,11 +438,12 @@ class Acquisition {
   }
 
   async #afterFailure(failure: Failure, action: string): Promise<void> {
-    if (!isConflict(failure) && !isMissing(failure)) {
-      await this.#backOff(failure, action);
-      return;
-    }
-    // If the read after a conflict fails too, back off. Otherwise the same conflict would repeat in a busy loop.
+    if (isConflict(failure) || isMissing(failure)) await this.#reread();
+    else await this.#backOff(failure, action);
+  }
+
+  /** If the read after a conflict fails too, backs off. Otherwise the same conflict would repeat in a busy loop. */
+  async #reread(): Promise<void> {
     const read = await this.#read();
     if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
   }

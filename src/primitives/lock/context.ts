@@ -9,6 +9,7 @@ import type { DeathDetector } from '../../session/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { LabelPolicy } from './label-policy.ts';
+import type { LeaveSpreader } from './leave-spreader.ts';
 import type { ReleaseBatch } from './release-batch.ts';
 
 export type { Attempt };
@@ -28,6 +29,7 @@ export interface LockContext {
   /** How many more held locks this process may watch. */
   readonly holdWatches: { left: number };
   readonly labelPolicy: LabelPolicy;
+  readonly leaves: LeaveSpreader;
   readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The deadlocks that have already been reported. */
@@ -43,6 +45,8 @@ export interface HoldSpec {
   readonly lockDelay?: number | undefined;
   /** Additional fields of the entry: `key=value` pairs, separated by single spaces. */
   readonly more?: string;
+  /** Set if it is known how many processes use the lock at once. `few` never back off, and `many` spread their leaves. */
+  readonly contenders?: 'few' | 'many';
 }
 
 /** One lock: its name, the mode in which this process wants it, and the cached view of its Lease. */

@@ -211,6 +211,8 @@ export class HolderEntry extends ProcessHold {
     const { attempt } = this.#grant;
     attempt.leave();
     const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
+    const spreading = this.#target.context.leaves.tryLeave(this.#target, attempt);
+    if (spreading) await spreading;
     return this.#target.releases?.add(attempt.id, send) ?? send();
   }
 

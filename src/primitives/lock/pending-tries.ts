@@ -87,7 +87,8 @@ export class PendingTries {
   /** Resolves with true if the lock is taken, and with false when the try may start or `signal` has aborted. */
   #isTaken(signal: AbortSignal): Promise<boolean> {
     const { view } = this.#target;
-    if (this.#use() === 'holding' || (view.watching && this.#isTakenByRecord()))
+    const isRecent = view.watching || view.isSuspended;
+    if (this.#use() === 'holding' || (isRecent && this.#isTakenByRecord()))
       return Promise.resolve(true);
     return new Promise((resolve) => {
       const settle = (isTaken: boolean): void => {

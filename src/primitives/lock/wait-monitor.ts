@@ -62,7 +62,8 @@ export class WaitMonitor {
     return Math.max(0, this.#nextCheckAt - this.#now);
   }
 
-  check(found: AttemptPosition): void {
+  /** @param arrivalAt - for a waiter that backs off: when it last saw another process arrive */
+  check(found: AttemptPosition, arrivalAt = -Infinity): void {
     this.#nextCheckAt = Number.POSITIVE_INFINITY;
     if (found.kind === 'terminating') this.#longWait.reportTerminating(found.record);
     if (found.kind !== 'absent' && found.kind !== 'waiting') return;
@@ -75,7 +76,7 @@ export class WaitMonitor {
       if (left > 0) this.#scheduleCheck(this.#now + left);
     }
     const index = found.kind === 'waiting' ? found.index : found.record.queue.length;
-    this.#follow(found.record, index);
+    this.#follow(found.record, index, arrivalAt);
     // Wait at least 1 ms, because a delay below the clock's precision would never elapse.
     this.#scheduleCheck(this.#now + Math.max(1, this.#longWait.check(found.record)));
     // Waiters take turns, in queue order, to ask the holders whether they still hold the lock. Count only live waiters
@@ -104,6 +105,11 @@ export class WaitMonitor {
     return undefined;
   }
 
+  /** Starts the stagger again. Otherwise all waiters would retry at once for as long as others join. */
+  onSettleConflict(): void {
+    this.#dueSince = undefined;
+  }
+
   #settlement(record: LockRecord): RecordChange | undefined {
     const { isDead } = this.#target.context.deaths;
     const settlement = settle(record, isDead);
@@ -114,7 +120,7 @@ export class WaitMonitor {
     return settlement.action === 'delete' || freed || grants ? settlement : undefined;
   }
 
-  #follow(record: LockRecord, index: number): void {
+  #follow(record: LockRecord, index: number, arrivalAt: number): void {
     const { sessions } = this.#target.context;
     const { holdersMs, waitersMs } = observationDelays(record, index);
     const history = holderHistoryOf(this.#target.view);
@@ -122,7 +128,9 @@ export class WaitMonitor {
     // Measure the delay for each holder separately. In a busy semaphore the set of holders keeps changing, so a common
     // timer would never expire. A dead holder would then never be watched.
     const holders = record.holders.filter(({ id }) => this.#isDue(history.sinceOf(id) + holdersMs));
-    if (!isStalled && holders.length === 0) {
+    // The process that has just arrived is alive, and observes the others. A crowd need not open the same watches.
+    const isCovered = !this.#isDue(arrivalAt + observationDelays(record, Infinity).waitersMs);
+    if (isCovered || (!isStalled && holders.length === 0)) {
       this.#followed.keep([...record.holders, ...record.queue]);
       return;
     }

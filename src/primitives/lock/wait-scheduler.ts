@@ -1,8 +1,10 @@
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { POLL_MS } from '../../kube/lease/wait-poller.ts';
 import { isMissing, type Failure } from '../../kube/outcome.ts';
+import { HEDGED } from '../../kube/transport/hedging.ts';
 import type { LockRecord } from '../../protocol/record.ts';
-import type { Clock } from '../../util/clock.ts';
+import { isAborted } from '../../util/abort.ts';
+import { pause, type Clock } from '../../util/clock.ts';
 import type { Wakeup } from '../../util/wakeup.ts';
 import type { LockTarget } from './context.ts';
 import { WatchFilter } from './watch-filter.ts';
@@ -57,15 +59,21 @@ export class WaitScheduler {
 
   /** Keeps the filter of an earlier attempt, unless the state is unknown: a filtered watch might never report it. */
   ensureWatch(): void {
+    if (this.#view.isSuspended) return;
     if (!this.#view.isFiltered || !this.#view.known) this.#view.startWatch();
   }
 
   removeFilter(): void {
-    this.stopPolling();
+    this.#stopPolling();
     this.#filter.remove();
   }
 
-  stopPolling(): void {
+  stop(): void {
+    this.#stopPolling();
+    if (this.#view.isSuspended) this.#view.stopWatch();
+  }
+
+  #stopPolling(): void {
     this.#cancelFilteredPoll?.();
     this.#cancelFilteredPoll = undefined;
   }
@@ -116,16 +124,32 @@ export class WaitScheduler {
     await this.#sleep(maxMs);
   }
 
+  /**
+   * Sleeps while the watch is suspended, and then reads the Lease. If that fails, the watch takes over again.
+   *
+   * @returns the duration of a successful read
+   */
+  async pollAfter(delay: number, signal: AbortSignal): Promise<number | undefined> {
+    this.#stopPolling();
+    await pause(this.#clock, delay, signal);
+    if (signal.aborted) return undefined;
+    const sentAt = this.#clock.now();
+    const read = await this.#view.read({ ...HEDGED, signal });
+    if (read.kind === 'done' || isMissing(read)) return this.#clock.now() - sentAt;
+    if (!isAborted(signal)) this.#view.startWatch();
+    return undefined;
+  }
+
   #updateFilter(record: LockRecord, index: number): void {
     const { handovers } = this.#filter;
-    if (!this.#filter.update(record, index)) this.stopPolling();
+    if (!this.#filter.update(record, index)) this.#stopPolling();
     else if (this.#filter.handovers !== handovers || !this.#cancelFilteredPoll) {
       this.#scheduleFilteredPoll();
     }
   }
 
   #scheduleFilteredPoll(): void {
-    this.stopPolling();
+    this.#stopPolling();
     this.#cancelFilteredPoll = this.#clock.schedule(FILTERED_POLL_MS, () => {
       if (this.#view.synced) {
         // The label is set, so the watch reports every change. But somebody may remove the label.
@@ -156,6 +180,7 @@ export class WaitScheduler {
   }
 
   #sleep(delay: number): Promise<void> {
+    if (this.#view.isSuspended) this.#view.startWatch();
     return this.#wakeup.sleep(this.#clock, Math.min(delay, RESYNC_MS));
   }
 }

@@ -26,6 +26,7 @@ export interface CreateFailure {
    * updated in between.
    */
   readonly changes: number;
+  readonly roundTripMs: number;
 }
 
 export async function create(
@@ -44,8 +45,10 @@ export async function create(
   };
   const priority = target.isFollowUp ? 'finish' : 'start';
   const hedging = hedgingOf(target, attempt, 'create');
+  const sentAt = deps.clock.now();
   const outcome = await api.create(lease, { ...limits, priority, dueAt: target.dueAt, hedging });
-  if (outcome.kind !== 'done') return { failure: outcome, changes };
+  if (outcome.kind !== 'done')
+    return { failure: outcome, changes, roundTripMs: deps.clock.now() - sentAt };
   view.wrote(outcome.body, changes);
   return { attempt, version: versionOf(outcome.body), how: 'created' };
 }
@@ -87,18 +90,23 @@ export function directGrant(
   return isGranted ? settlement : undefined;
 }
 
-/** Joins the queue. The patch has the uid but no resourceVersion, so concurrent joins cannot conflict. */
+interface JoinOptions {
+  readonly seen: bigint;
+  readonly isConditional: boolean;
+  readonly queueSignal: AbortSignal;
+}
+
+/** Joins the queue. Unless it is conditional, the patch has only the uid, so concurrent writes cannot make it fail. */
 export function join(
   target: LockTarget,
   attempt: Attempt,
-  { uid, queue }: LockRecord,
-  seen: bigint,
-  queueSignal?: AbortSignal,
+  { uid, version, queue }: LockRecord,
+  { seen, isConditional, queueSignal }: JoinOptions,
 ): Promise<LeaseOutcome> {
   const { context, name } = target;
-  const patch = {
-    metadata: { uid, annotations: queueAnnotation(target, attempt, seen, queue.length) },
-  };
+  const annotations = queueAnnotation(target, attempt, seen, queue.length);
+  const condition = isConditional ? { resourceVersion: String(version) } : {};
+  const patch = { metadata: { uid, ...condition, annotations } };
   const hedging = hedgingOf(target, attempt, 'join');
   return context.api.patch(name.lease, patch, { queueSignal, hedging });
 }
@@ -158,6 +166,15 @@ export async function leaveQueue(
   else await view.read();
 }
 
+/** The annotations of a merge patch that removes all entries of an attempt. */
+export function removalOf(attempt: Attempt): Record<string, null> {
+  return {
+    [QUEUE_PREFIX + attempt.id]: null,
+    [HOLDER_PREFIX + attempt.id]: null,
+    [RELEASE_PREFIX + attempt.id]: null,
+  };
+}
+
 /** Removes the entries of an ended attempt from the record, without a resourceVersion precondition. */
 export function removeEntries(
   target: LockTarget,
@@ -172,11 +189,7 @@ export function removeEntries(
       metadata: {
         uid,
         ...(labels ? { labels } : {}),
-        annotations: {
-          [QUEUE_PREFIX + attempt.id]: null,
-          [HOLDER_PREFIX + attempt.id]: null,
-          [RELEASE_PREFIX + attempt.id]: null,
-        },
+        annotations: removalOf(attempt),
       },
     },
     limits,

@@ -181,7 +181,7 @@ export class AllShards {
       api: context.api,
       deps: context.deps,
       group: (name) => this.#groups.group(name),
-      lock: (name) => this.#locks.lock(name),
+      lock: (name) => this.#locks.lock(name, { mode: 'exclusive', contenders: 'few' }),
     };
   }
 

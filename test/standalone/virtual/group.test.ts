@@ -176,7 +176,7 @@ describe('a group', () => {
 
   it('marks a membership as invalid if the process is paused for a TTL at any point during join()', async () => {
     let lost = 0;
-    for (let moment = 1; moment <= 25; moment += 1) {
+    for (let moment = 1; moment <= 35; moment += 1) {
       const { time, a } = new World();
       let left = moment;
       a.host.stallHook = () => ((left -= 1) === 0 ? TTL : 0);

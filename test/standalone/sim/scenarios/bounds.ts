@@ -8,6 +8,8 @@ export const RECOVERY_MS = 3_000;
 export const POLL_MS = 15_000;
 /** How long a process may wait outside a full queue before it checks again. */
 export const FULL_QUEUE_MS = 22_500;
+/** How long a process near the front of a crowd may back off before it joins. */
+export const CROWD_MS = 24_000;
 
 /** How long simultaneous deaths may stall a lock or election. */
 export function afterDeathsMs(ttlMs: number, deaths: number): number {

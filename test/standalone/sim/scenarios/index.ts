@@ -6,7 +6,7 @@ import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
 import { busy, DEFAULT_SCENARIOS, failovers, finalizers, limits, rests } from './defaults.ts';
 import { outages } from './outages.ts';
-import { deaths, fullQueue } from './queues.ts';
+import { crowd, deaths, fullQueue } from './queues.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
@@ -15,6 +15,7 @@ import { shared } from './shared.ts';
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
   availability,
   busy,
+  crowd,
   deaths,
   doubt,
   failovers,

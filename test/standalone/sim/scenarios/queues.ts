@@ -5,8 +5,15 @@ import { tolerate } from '../life/workload.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
+import { ServerLoad } from '../world/server-load.ts';
 import type { World } from '../world/world.ts';
-import { afterDeathsMs, FULL_QUEUE_MS, RECOVERY_MS, withWorkingWatches } from './bounds.ts';
+import {
+  afterDeathsMs,
+  CROWD_MS,
+  FULL_QUEUE_MS,
+  RECOVERY_MS,
+  withWorkingWatches,
+} from './bounds.ts';
 import { shutDownAndCheck, within } from './ending.ts';
 
 /** A node is lost with the holder of a lock, the leader of an election, and some waiters. That costs one TTL. */
@@ -51,6 +58,28 @@ export const fullQueue: Scenario = {
     const queue = new Queue(world, dice, { processes, holdMs, ttl: 60 });
     const bounds = { idleMs: RECOVERY_MS, joinMs: FULL_QUEUE_MS };
     await queue.check(FULL_QUEUE_MS + 3 * processes * holdMs, bounds);
+  },
+};
+
+/** Many processes start at once on an API server whose requests take time. In every other run, some die in the rush. */
+export const crowd: Scenario = {
+  name: 'crowd',
+  servers: withWorkingWatches,
+  async run(world, seed) {
+    const dice = new Dice(seed * 7_919);
+    const ttl = 15;
+    world.load = new ServerLoad(world);
+    const queue = new Queue(world, dice, {
+      processes: 30 + dice.below(30),
+      holdMs: dice.pick([100, 300]) ?? 0,
+      ttl,
+    });
+    await world.time.advance(dice.between(300, 2_000));
+    const lost = world.processes.filter(() => seed % 2 === 0 && dice.chance(0.3));
+    for (const process of lost) process.crash();
+    if (lost.length > 0) world.recordFault('node lost', lost.map(({ name }) => name).join(', '));
+    const idleMs = lost.length > 0 ? afterDeathsMs(ttl * 1_000, lost.length) : RECOVERY_MS;
+    await queue.check(CROWD_MS + 20_000, { idleMs, joinMs: CROWD_MS });
   },
 };
 

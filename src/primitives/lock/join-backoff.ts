@@ -1,0 +1,239 @@
+import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import { contentionWindowMs } from '../../util/contention.ts';
+import type { LockTarget } from './context.ts';
+import { CrowdBackoff, MAX_BACKOFF_MS, MAX_IDLE_MS, SHORT_QUEUE } from './crowd-backoff.ts';
+import { RecordActivity } from './record-activity.ts';
+
+/**
+ * This many arrivals prove a crowd. So do half as many in a queue of this length. Conflicts and latency prove nothing:
+ * a busy lock and a slow network cause them too.
+ */
+const CROWD_SIZE = 20;
+/** The end of the probing window is this many times as likely as its start, so that only a few of hundreds go first. */
+const PROBE_SKEW = 256;
+/** Each of the first arrivals extends the window by half a round trip, in which the next ones can show. */
+const SLOW_START_ARRIVALS = 6;
+/** A slow CREATE lengthens the window up to this, because others may still be queued in the API server. */
+const MAX_CREATE_MS = 1_000;
+/** A probing waiter creates a missing record within this time, because a CREATE that conflicts costs little. */
+const MAX_MISSING_MS = 500;
+/** A waiter may need this many round trips to take a free lock. */
+const ROUND_TRIPS_TO_ACQUIRE = 4;
+
+/** The views through which this process has had the lock. Its next joins are paced by the handovers. */
+const warmViews = new WeakSet<LeaseView>();
+
+interface Probing {
+  readonly kind: 'probing';
+  readonly activity: RecordActivity;
+  readonly since: number;
+  /** The waiter's moment in the window, from 0 to 1. */
+  readonly fraction: number;
+  /** The arrivals before this window. Undefined in the first window. */
+  readonly earlierArrivals: number | undefined;
+}
+
+type State =
+  | { readonly kind: 'new' | 'open' }
+  | Probing
+  | { readonly kind: 'crowded'; readonly activity: RecordActivity; readonly crowd: CrowdBackoff };
+
+/**
+ * Decides when a waiter adds its entry, and whether that write is conditional. The API server retries an unconditional
+ * patch without a backoff, so N at once cost it N²/2 tries. See docs/protocol/crowds.md.
+ *
+ *     new --its conditional write conflicts--> probing     waits a few round trips, and counts arrivals
+ *     probing --few arrivals--> open                       sends the unconditional patch
+ *     probing --many arrivals--> crowded                   sends conditional writes, with a backoff
+ *     crowded --a conflict without an arrival--> open
+ *     crowded --the time limit--> open
+ */
+export class JoinBackoff {
+  readonly #target: LockTarget;
+  #state: State = { kind: 'open' };
+  #record: LockRecord | undefined;
+  #roundTripMs = 0;
+  #createMs = 0;
+  #arrivalAt = -Infinity;
+  #conflictAt = -Infinity;
+
+  constructor(target: LockTarget) {
+    this.#target = target;
+    if (!warmViews.has(target.view)) this.#restart();
+  }
+
+  get isConditional(): boolean {
+    return this.#state.kind !== 'open';
+  }
+
+  get hasConflicted(): boolean {
+    return this.#conflictAt > -Infinity;
+  }
+
+  /** Whether the waiter backs off, or has done so and is about to join. */
+  get isContending(): boolean {
+    return this.hasConflicted && this.#state.kind !== 'new';
+  }
+
+  get isCrowded(): boolean {
+    return this.#crowd !== undefined;
+  }
+
+  /** When a waiter that backs off last saw another one arrive. Undefined if it does not back off. */
+  get arrivalAt(): number | undefined {
+    return 'activity' in this.#state ? this.#arrivalAt : undefined;
+  }
+
+  /** A waiter near its deadline keeps its watch, to notice a free lock at once. */
+  get shouldPoll(): boolean {
+    const crowd = this.#crowd;
+    return crowd !== undefined && crowd.shouldPoll && !this.#isTooLate(crowd.checkAt);
+  }
+
+  /** Whether a crowd has only few waiters ahead of this one, which must then join to keep the lock busy. */
+  isNearFront(position: number): boolean {
+    return this.isCrowded && position < SHORT_QUEUE;
+  }
+
+  /** Call it with each state of the lock before `delayMs()`. Returns whether the state shows an arrival. */
+  observe(record: LockRecord | undefined): boolean {
+    this.#record = record;
+    const hasArrival = 'activity' in this.#state && this.#state.activity.observe(record);
+    if (hasArrival) this.#arrivalAt = this.#now;
+    return hasArrival;
+  }
+
+  /**
+   * Returns how long to wait before the next write, in milliseconds.
+   *
+   * @param position - the number of waiters ahead
+   * @param isFree - whether the write would get the lock
+   */
+  delayMs(position: number, isFree: boolean): number {
+    const state = this.#state;
+    const dueAt = state.kind === 'probing' ? this.#probe(state, isFree) : this.#check(position);
+    const delayMs = Math.max(0, Math.ceil(dueAt - this.#now));
+    if (delayMs === 0 || !isFree || !this.#isTooLate(dueAt)) return delayMs;
+    // A CREATE causes no retries, so the backoff can continue if it conflicts.
+    if (this.#record) this.#open();
+    return 0;
+  }
+
+  /** All processes that have lost the race for a free lock now want to join, also those that have had it before. */
+  onCreateConflict(roundTripMs: number): void {
+    this.#createMs = Math.min(MAX_CREATE_MS, roundTripMs);
+    if (!this.hasConflicted) this.#restart();
+  }
+
+  /** @param latest - the cached record. In a crowd, it must have been read after the conflict */
+  onConflict(roundTripMs: number, latest: LockRecord | undefined): void {
+    this.#roundTripMs = roundTripMs;
+    this.#conflictAt = this.#now;
+    const crowd = this.#crowd;
+    // Requests that take no time, as in a `TestCluster`, cannot overlap in the API server.
+    if (roundTripMs === 0) this.#open();
+    else if (!crowd) this.#startWindow();
+    // Processes that are known keep the record changing, so a conditional write might never succeed.
+    else if (latest && !this.observe(latest) && crowd.hasFewArrivals) this.#open();
+    else crowd.onConflict(roundTripMs);
+  }
+
+  /**
+   * Call it when the waiter stays out of a full queue, to which many may return at the same moment. Returns the time
+   * until its next check, in milliseconds.
+   */
+  onFullQueue(): number {
+    const crowd = this.#crowd;
+    if (crowd?.shouldPoll) {
+      crowd.postpone();
+      return crowd.checkAt - this.#now;
+    }
+    this.#restart();
+    return Infinity;
+  }
+
+  onPolled(roundTripMs: number): void {
+    this.#roundTripMs = roundTripMs;
+    this.#crowd?.onResponse(roundTripMs);
+  }
+
+  onJoined(): void {
+    if (this.isConditional) this.#restart();
+  }
+
+  onGranted(): void {
+    warmViews.add(this.#target.view);
+  }
+
+  #startWindow(): void {
+    const earlier = this.#state.kind === 'probing' ? this.#state : undefined;
+    if (earlier?.earlierArrivals !== undefined) return;
+    const { spec, context } = this.#target;
+    const fraction = Math.log(1 + (PROBE_SKEW - 1) * context.deps.random()) / Math.log(PROBE_SKEW);
+    const activity = earlier?.activity ?? new RecordActivity(spec.mode, this.#record);
+    this.#state = {
+      kind: 'probing',
+      activity,
+      since: this.#now,
+      fraction,
+      earlierArrivals: earlier?.activity.arrivals,
+    };
+  }
+
+  #probe({ activity, since, fraction, earlierArrivals }: Probing, isFree: boolean): number {
+    const { arrivals } = activity;
+    const waiting = this.#record?.queue.length ?? 0;
+    if (arrivals >= (waiting >= CROWD_SIZE ? CROWD_SIZE / 2 : CROWD_SIZE)) {
+      const crowd = new CrowdBackoff(this.#target.context.deps, activity, this.#roundTripMs);
+      this.#state = { kind: 'crowded', activity, crowd };
+      return crowd.checkAt;
+    }
+    // Entering takes one write, and joining takes two. So a waiter that has met others tries to enter once more.
+    const mayEnter = this.#target.spec.mode !== 'exclusive' && earlierArrivals === undefined;
+    const entersAgain = mayEnter && isFree && arrivals > 0;
+    // Before a join, the arrival that has caused the conflict does not count, or a short queue would run empty.
+    const counted = mayEnter ? arrivals : Math.max(0, arrivals - (earlierArrivals ?? 0) - 1);
+    const dueAt = since + fraction * this.#windowMs(counted);
+    if (dueAt <= this.#now && !entersAgain) this.#open();
+    const quietSince = Math.max(this.#arrivalAt, this.#conflictAt);
+    const idleMs = this.#record ? MAX_IDLE_MS : MAX_MISSING_MS;
+    return isFree ? Math.min(dueAt, quietSince + fraction * idleMs) : dueAt;
+  }
+
+  #windowMs(arrivals: number): number {
+    const roundTripMs = this.#roundTripMs;
+    const first = Math.min(SLOW_START_ARRIVALS, arrivals);
+    const extensionMs =
+      (first * roundTripMs) / 2 + contentionWindowMs(arrivals - first, roundTripMs);
+    return Math.min(MAX_BACKOFF_MS, Math.max(roundTripMs, this.#createMs) + extensionMs);
+  }
+
+  #check(position: number): number {
+    const crowd = this.#crowd;
+    if (!crowd) return -Infinity;
+    crowd.check(position);
+    if (crowd.isOver) this.#open();
+    return crowd.checkAt;
+  }
+
+  #restart(): void {
+    if (this.#target.spec.contenders !== 'few') this.#state = { kind: 'new' };
+  }
+
+  #open(): void {
+    this.#state = { kind: 'open' };
+  }
+
+  #isTooLate(moment: number): boolean {
+    return moment + ROUND_TRIPS_TO_ACQUIRE * this.#roundTripMs > (this.#target.dueAt ?? Infinity);
+  }
+
+  get #crowd(): CrowdBackoff | undefined {
+    return this.#state.kind === 'crowded' ? this.#state.crowd : undefined;
+  }
+
+  get #now(): number {
+    return this.#target.context.deps.clock.now();
+  }
+}

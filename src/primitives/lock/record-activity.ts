@@ -1,0 +1,46 @@
+import type { Mode } from '../../protocol/mode.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+
+/** Counts what has happened in a lock since a waiter's first conflict, from the states that the waiter sees. */
+export class RecordActivity {
+  readonly #mode: Mode;
+  readonly #sessions = new Set<string>();
+  #attemptIds = new Set<string>();
+  #handovers = 0;
+  #arrivals = 0;
+  #changes = 0;
+
+  constructor(mode: Mode, initial: LockRecord | undefined) {
+    this.#mode = mode;
+    this.observe(initial);
+    this.#arrivals = this.#changes = 0;
+  }
+
+  /** The sessions that were new to the record. Only the waiter's mode counts, so readers never make a writer back off. */
+  get arrivals(): number {
+    return this.#arrivals;
+  }
+
+  /** The entries that came or went, or the handovers if those were more: a poll misses most entries of a fast lock. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** Returns whether the record shows an arrival. */
+  observe(record: LockRecord | undefined): boolean {
+    const entries = record ? [...record.holders, ...record.queue] : [];
+    const attemptIds = new Set(entries.map(({ id }) => id));
+    const handovers = record?.lease.spec?.leaseTransitions ?? 0;
+    this.#changes += Math.max(
+      attemptIds.symmetricDifference(this.#attemptIds).size,
+      handovers - this.#handovers,
+    );
+    this.#attemptIds = attemptIds;
+    this.#handovers = handovers;
+
+    const known = this.#sessions.size;
+    for (const { session, mode } of entries) if (mode === this.#mode) this.#sessions.add(session);
+    this.#arrivals += this.#sessions.size - known;
+    return this.#sessions.size > known;
+  }
+}
