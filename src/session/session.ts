@@ -10,7 +10,7 @@ import {
   WAITS_ANNOTATION,
   type Lease,
 } from '../protocol/lease.ts';
-import { MARGIN, renewalInterval } from '../protocol/validity.ts';
+import { MARGIN, renewalInterval, validUntil } from '../protocol/validity.ts';
 import { formatWaits, type Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { KeepAlive, type Loss, type KeepAliveTimes } from './keep-alive.ts';
@@ -221,6 +221,13 @@ export class Session {
   /** How long the last successful renewal took, in milliseconds. */
   get latencyMs(): number {
     return this.#keepAlive.latencyMs;
+  }
+
+  /** Whether the next renewal should have succeeded by now, which points to an outage. */
+  get isRenewalLate(): boolean {
+    const ttl = this.ttl * 1_000;
+    const expectedSentAt = this.#clock.now() - renewalInterval(ttl) - this.latencyMs;
+    return this.validUntil < validUntil(expectedSentAt, ttl);
   }
 
   get signal(): AbortSignal {

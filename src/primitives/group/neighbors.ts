@@ -61,6 +61,7 @@ export class NeighborMonitor {
   readonly #challengedAt = new Map<string, number>();
   #cancelCheck: (() => void) | undefined;
   #removing = false;
+  #hasReadAhead = false;
 
   /** @param ownId - the attempt id of our own membership */
   constructor(target: LockTarget, ownId: string) {
@@ -72,11 +73,10 @@ export class NeighborMonitor {
       this.#version = view.version;
       this.#scheduleCheck();
     });
-    this.#followed = new FollowedSessions(
-      context.deaths,
-      name.original,
-      () => void this.#removeDead(),
-    );
+    this.#followed = new FollowedSessions(context.deaths, name.original, () => {
+      void this.#removeDead();
+      this.#readAhead();
+    });
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
     if (holders.length <= WIDE_WATCH_NEIGHBORS) this.#startWideWatch(holders);
     // Defer the first check until construction is complete. The check may find that this process's session is lost,
@@ -106,16 +106,44 @@ export class NeighborMonitor {
     const isWideWatch = deps.clock.now() < this.#wideWatchUntil;
     if (!isWideWatch) this.#deadIds.clear();
     const limit = isWideWatch ? WIDE_WATCH_NEIGHBORS + this.#deadIds.size : WATCHED_NEIGHBORS;
-    const at = record.holders.findIndex(({ id }) => id === this.#ownId);
-    const others = [...record.holders.slice(at + 1), ...record.holders.slice(0, at + 1)].filter(
-      (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
-    );
+    const others = this.#successors(record);
     const next = others.slice(0, limit);
     this.#followed.follow(next);
     const postponed = this.#isRestored ? next.filter((entry) => !this.#challenge(entry)) : [];
     if (isWideWatch || postponed.length > 0) this.#scheduleCheck();
     sessions.abandonStaleEntries(record.holders);
     void this.#removeDead();
+  }
+
+  /** The members of other processes, in the order of the ring. */
+  #successors({ holders }: LockRecord): Entry[] {
+    const { sessions } = this.#target.context;
+    const at = holders.findIndex(({ id }) => id === this.#ownId);
+    return [...holders.slice(at + 1), ...holders.slice(0, at + 1)].filter(
+      (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
+    );
+  }
+
+  /**
+   * Reads the sessions behind the watched neighbors if those are all silent, because nobody else may observe them.
+   * Their TTL then counts from this read, instead of from the start of the wide watch.
+   */
+  #readAhead(): void {
+    const { deaths, sessions, deps } = this.#target.context;
+    const record = recordIn(this.#target.view.state()?.lease);
+    const own = record?.holders.find(({ id }) => id === this.#ownId);
+    if (!record || !own || deps.clock.now() < this.#wideWatchUntil) return;
+    const others = this.#successors(record);
+    if (!others.slice(0, WATCHED_NEIGHBORS).every((entry) => deaths.seemsDead(entry))) {
+      this.#hasReadAhead = false;
+      return;
+    }
+    // In an outage all sessions are silent, and further reads would only add to the load.
+    if (this.#hasReadAhead || sessions.ownerOf(own)?.isRenewalLate) return;
+    this.#hasReadAhead = true;
+    for (const entry of others.slice(WATCHED_NEIGHBORS, WIDE_WATCH_NEIGHBORS)) {
+      void deaths.refresh(entry, this.#stopping.signal);
+    }
   }
 
   /**
@@ -174,6 +202,7 @@ export class NeighborMonitor {
   }
 
   #startWideWatch(entries: readonly Entry[]): void {
+    this.#hasReadAhead = false;
     // Skip the entries of Pods. Their TTL is practically infinite, so the wide watch would never end.
     const processes = entries.filter((entry) => !podOfEntry(entry));
     const ttl = Math.max(0, ...processes.map((entry) => entry.ttl)) * 1_000;

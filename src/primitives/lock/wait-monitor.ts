@@ -3,7 +3,6 @@ import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle, type RecordChange } from '../../protocol/settle.ts';
-import { renewalInterval, validUntil } from '../../protocol/validity.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
@@ -145,16 +144,9 @@ export class WaitMonitor {
       ...nearest.map((entry) => deaths.overdueInMs(entry) ?? RECHECK_MS),
     );
     // In an outage all sessions are overdue, and further watches would only add to the load.
-    if (overdueInMs === 0 && !this.#isOwnRenewalLate()) return waiters;
+    if (overdueInMs === 0 && !this.#attempt.session.isRenewalLate) return waiters;
     this.#scheduleCheck(this.#now + (overdueInMs || RECHECK_MS));
     return nearest;
-  }
-
-  #isOwnRenewalLate(): boolean {
-    const { session } = this.#attempt;
-    const ttl = session.ttl * 1_000;
-    const expectedSentAt = this.#now - renewalInterval(ttl) - session.latencyMs;
-    return session.validUntil < validUntil(expectedSentAt, ttl);
   }
 
   /** Whether the moment has come. If not, schedules a check for it. */

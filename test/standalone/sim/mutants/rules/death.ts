@@ -212,7 +212,7 @@ export const death: Rules = {
     rule: 'It does not do so if its own renewal is late too',
     without: 'In an outage, every waiter opens a watch for every other.',
     file: 'src/primitives/lock/wait-monitor.ts',
-    find: '&& !this.#isOwnRenewalLate()',
+    find: '&& !this.#attempt.session.isRenewalLate',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
   },

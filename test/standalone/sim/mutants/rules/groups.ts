@@ -9,6 +9,14 @@ export const groups: Rules = {
     replace: '[]',
     shownBy: { scenario: 'shards', seeds: [1, 10] },
   },
+  'members-read-ahead-in-an-outage': {
+    rule: 'It skips these reads if its own renewal is late',
+    without: 'Each member sends 14 more reads to an API server that already fails.',
+    file: 'src/primitives/group/neighbors.ts',
+    find: '|| sessions.ownerOf(own)?.isRenewalLate',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/dead-neighbors.test.ts' },
+  },
   'members-of-before-stay': {
     rule: "If the record's version goes back (a restore of etcd), it challenges the members",
     without:
