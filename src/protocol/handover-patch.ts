@@ -1,11 +1,7 @@
+import { annotationPath, set, test, type PatchOperation } from './json-patch.ts';
 import { PERMITS_ANNOTATION } from './lease.ts';
 import { RELEASE_PREFIX, type LockRecord } from './record.ts';
 import { settledLease, type Settlement } from './settle.ts';
-
-/** An operation of a JSON patch (RFC 6902). A `test` for `null` passes if the path does not exist. */
-export type PatchOperation =
-  | { readonly op: 'test' | 'add'; readonly path: string; readonly value: unknown }
-  | { readonly op: 'remove'; readonly path: string };
 
 /**
  * Returns a JSON patch by which an exclusive holder releases a lock and grants it to the next waiters. The patch tests
@@ -43,17 +39,4 @@ export function handoverPatch(
     ...(settlement.labels ? [set('/metadata/labels', settled.metadata.labels)] : []),
     set('/spec', settled.spec),
   ];
-}
-
-function test(path: string, value: unknown): PatchOperation {
-  return { op: 'test', path, value: value ?? null };
-}
-
-function set(path: string, value: unknown): PatchOperation {
-  return value === undefined ? { op: 'remove', path } : { op: 'add', path, value };
-}
-
-/** Returns the JSON pointer of an annotation. Its key cannot contain `~`, so only `/` is escaped. */
-function annotationPath(key: string): string {
-  return `/metadata/annotations/${key.replace('/', '~1')}`;
 }

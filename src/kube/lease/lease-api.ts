@@ -1,6 +1,6 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
-import type { PatchOperation } from '../../protocol/handover-patch.ts';
+import type { PatchOperation } from '../../protocol/json-patch.ts';
 import { withQuotaAwareCreate } from './quota-aware-create.ts';
 import type { QuotaLag } from './quota-lag.ts';
 import { asLease } from './lease-shape.ts';

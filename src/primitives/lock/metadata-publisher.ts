@@ -45,8 +45,9 @@ export class MetadataPublisher {
   async #write(signal: AbortSignal): Promise<void> {
     for (;;) {
       await pause(this.#target.context.deps.clock, DELAY_MS, signal);
-      const data = this.#data;
-      if (!signal.aborted) await updateMetadata(this.#target, this.#attempt.id, data, signal);
+      let data = this.#data;
+      const latest = (): string | undefined => (data = this.#data);
+      if (!signal.aborted) await updateMetadata(this.#target, this.#attempt.id, latest, signal);
       if (signal.aborted) return;
       if (data === this.#data) break;
     }

@@ -1,13 +1,15 @@
 import { withField, type Entry } from '../../protocol/entry.ts';
+import { entryPatch } from '../../protocol/entry-patch.ts';
+import type { PatchOperation } from '../../protocol/json-patch.ts';
+import { microTime } from '../../protocol/lease.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { holderIdentityOf, settle, type Settlement } from '../../protocol/settle.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
+import type { Outcome } from '../../kube/outcome.ts';
+import { HEDGED } from '../../kube/transport/hedging.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
-
-/** A short timeout, because the metadata is only informational. */
-const METADATA_TIMEOUT_MS = 5_000;
 
 type Write = Extract<Settlement, { action: 'write' }>;
 
@@ -23,30 +25,47 @@ export function downgrade(target: LockTarget, { id, session }: Attempt): Promise
   const options = { retryPolicy, signal: session.signal };
   return rewrite(target, id, view.state(), options, (record, holder) => {
     if (!session.valid) return false;
-    return holder.mode === 'shared' || downgraded(record, holder, context.deaths.isDead);
+    if (holder.mode === 'shared') return true;
+    return () => writeSettlement(target, record, downgraded(record, holder, context.deaths.isDead));
   });
 }
 
-/** Writes a holder's new metadata, unless `signal` aborts first. Best effort. */
+/**
+ * Writes a holder's new metadata. Retries until `signal` aborts, and ignores a permanent rejection.
+ *
+ * @param latest - returns the metadata, which may change between two tries
+ */
 export async function updateMetadata(
   target: LockTarget,
   id: string,
-  data: string | undefined,
+  latest: () => string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const { view } = target;
-  const pair = data === undefined ? undefined : `data=${data}`;
+  const { view, context, name } = target;
   const known = view.synced ? view.state() : undefined;
-  const options = { timeoutMs: METADATA_TIMEOUT_MS, signal };
-  const updating = rewrite(target, id, known, options, ({ holders }, { text }) => {
-    const isUpToDate = text.split(' ').find((one) => one.startsWith('data=')) === pair;
-    return isUpToDate || withText(holders, id, withField(text, 'data', data));
+  let isPatchRejected = false;
+  const patch = async (operations: readonly PatchOperation[]): Promise<Outcome<unknown>> => {
+    const outcome = await context.api.jsonPatch(name.lease, operations, HEDGED);
+    if (outcome.kind === 'done') view.wrote(outcome.body);
+    if (outcome.kind !== 'refused' || outcome.status !== 422) return outcome;
+    // A failed test and an invalid Lease have the same status. A compare-and-swap distinguishes them.
+    isPatchRejected = true;
+    return { ...outcome, status: 409 };
+  };
+  const updating = rewrite(target, id, known, { signal }, (record, holder) => {
+    const data = latest();
+    const pair = data === undefined ? undefined : `data=${data}`;
+    if (holder.text.split(' ').find((one) => one.startsWith('data=')) === pair) return true;
+    const text = withField(holder.text, 'data', data);
+    return record.holders.length > 1 && !isPatchRejected
+      ? () => patch(entryPatch(record.uid, holder, text, microTime(context.deps.clock.wall())))
+      : () => writeSettlement(target, record, withText(record.holders, id, text));
   });
   await updating.catch(() => undefined);
 }
 
 /**
- * Updates the entry of a holder by compare-and-swap.
+ * Updates the entry of a holder by a conditional write.
  *
  * @param change - returns the write to send, or true if the entry is already correct, or false to give up
  * @returns whether the change is stored; false if `change` gives up, the signal aborts, or the Lease no longer lists
@@ -57,7 +76,7 @@ async function rewrite(
   id: string,
   known: ReturnType<LockTarget['view']['state']>,
   options: Omit<CasContext, 'api' | 'clock'> & { readonly signal: AbortSignal },
-  change: (record: LockRecord, holder: Entry) => Write | boolean,
+  change: (record: LockRecord, holder: Entry) => (() => Promise<Outcome<unknown>>) | boolean,
 ): Promise<boolean> {
   const { view, context, name } = target;
   const api = { ...context.api, get: () => view.read() };
@@ -66,8 +85,8 @@ async function rewrite(
     const record = lease && parseRecord(lease);
     const holder = record?.holders.find((entry) => entry.id === id);
     const write = record && holder ? change(record, holder) : false;
-    if (!record || typeof write === 'boolean') return { result: write === true };
-    return { write: () => writeSettlement(target, record, write), done: () => true };
+    if (typeof write === 'boolean') return { result: write };
+    return { write, done: () => true };
   });
   return isWritten ?? false;
 }

@@ -92,6 +92,25 @@ export function primitives(
       await second.release();
     });
 
+    it('publishes the limit of each holder of a semaphore after extend()', async () => {
+      const pool = (client: Leasehold) => client.semaphore('extended', { permits: 3 });
+      const options = { atMost: '1h', metadata: { why: '<one> "&" two' } } as const;
+      const holds = await Promise.all([a, b, c].map((client) => pool(client).acquire(options)));
+      const waiting = pool(late).acquire();
+      await queued('extended', 1);
+      for (const hours of [3, 5]) {
+        const earliest = a.clock.wall() + (hours - 1) * 3_600_000;
+        for (const held of holds) held.extend?.(hours * 3_600_000);
+        await waitUntil(async () => {
+          const status = await pool(a).status();
+          const limits = status.holders.map(({ metadata }) => Date.parse(String(metadata?.until)));
+          return limits.filter((limit) => limit > earliest).length === 3;
+        });
+      }
+      for (const held of holds) await held.release();
+      await (await waiting).release();
+    });
+
     it('delivers a request to release the lock to the current holder, but not to the next holder', async () => {
       const held = await a.lock('asked').acquire();
       const waiting = b.lock('asked').acquire();

@@ -1,7 +1,7 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { LeaseOutcome, Outcome } from '../../../../src/kube/outcome.ts';
-import type { PatchOperation } from '../../../../src/protocol/handover-patch.ts';
+import type { PatchOperation } from '../../../../src/protocol/json-patch.ts';
 import { jsonPatch } from '../../../../src/testing/api-server/patch.ts';
 import { unlessThrown } from '../../../../src/util/errors.ts';
 import { conflict, done, invalid, notFound, refused } from './responses.ts';

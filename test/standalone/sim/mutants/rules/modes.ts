@@ -91,6 +91,15 @@ export const modes: Rules = {
     replace: 'const annotations = { [HOLDER_PREFIX + id]: null };',
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
+  'metadata-patch-without-its-test': {
+    rule: "That patch tests the `uid` and the text of the holder's own entry",
+    without:
+      'A late patch restores a released entry, which exceeds the permits and blocks a waiter.',
+    file: 'src/protocol/entry-patch.ts',
+    find: 'test(path, holder.text),',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/published-limit.test.ts' },
+  },
   'downgraded-still-writes': {
     rule: 'It stops relying on exclusive access before it sends this write',
     without: 'The holder relies on exclusive access while others already read.',
