@@ -36,6 +36,10 @@ export class Deque<T> {
     return this.#take(this.#last);
   }
 
+  *[Symbol.iterator](): Generator<T> {
+    for (let link = this.#first; link; link = link.after) yield link.value;
+  }
+
   *drain(): Generator<T> {
     for (let next = this.shift(); next !== undefined; next = this.shift()) yield next;
   }

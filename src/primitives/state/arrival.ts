@@ -106,7 +106,7 @@ export class Arrival {
    * @returns undefined if the session was lost before the arrival
    */
   async #join(session: Session, id: string): Promise<GenerationId | undefined> {
-    const { signal } = this.#deadline;
+    const { signal, urgentAt } = this.#deadline;
     const { clock } = this.#context.deps;
     const text = formatEntry({
       session: session.name,
@@ -128,7 +128,11 @@ export class Arrival {
       const over = linked([signal, outdated.signal]);
       try {
         const operation = { do: 'arrive', id, text, living } as const;
-        const joined = await this.#cell.submit(operation, over.signal, true);
+        const joined = await this.#cell.submit(operation, {
+          signal: over.signal,
+          awaitsOutcome: true,
+          urgentAt,
+        });
         if (!joined.unseen) return joined;
         const dead = await findDead(this.#context, this.#name, joined.unseen, signal);
         if (signal.aborted) throw reasonOf(signal);
@@ -185,6 +189,6 @@ export class Arrival {
 
   async #break(id: string, { era, generation }: GenerationId, signal?: AbortSignal): Promise<void> {
     const operation = { do: 'break', id, era, generation } as const;
-    await this.#cell.submit(operation, signal, true);
+    await this.#cell.submit(operation, { signal, awaitsOutcome: true, urgentAt: -Infinity });
   }
 }

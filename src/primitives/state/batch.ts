@@ -11,6 +11,8 @@ export interface PendingOperation<Operation, Result> {
   readonly context: AsyncResource;
   /** Whether the call still waits for the outcome of its write if it is canceled after the write was sent. */
   readonly awaitsOutcome: boolean;
+  /** From this time on, the operation does not back off for a crowd. */
+  readonly urgentAt: number;
   /** True if a write with this operation may have been stored, or may still be stored later. */
   isSent: boolean;
   /** The reason why the caller gave up. If set, the operation is not sent again. */

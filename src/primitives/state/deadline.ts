@@ -23,6 +23,8 @@ export interface WaitSubject {
  * and its reason is the error to throw.
  */
 export class Deadline {
+  /** When half of the timeout has passed. From then on, the call does not back off for a crowd. */
+  readonly urgentAt: number;
   readonly #controller = new AbortController();
   readonly #end: () => void;
 
@@ -30,6 +32,7 @@ export class Deadline {
   constructor({ clock, what, errorSince }: WaitSubject, { timeout, signal }: WaitOptions) {
     const since = clock.now();
     const limit = limitOf(timeout);
+    this.urgentAt = since + (limit ?? Infinity) / 2;
     const onAbort = (): void => {
       const cause: unknown = signal?.reason;
       this.giveUp(new LeaseholdError('ABORTED', `the wait for ${what} was aborted`, { cause }));
@@ -70,11 +73,11 @@ export class Deadline {
 export async function withDeadline<T>(
   subject: WaitSubject,
   options: WaitOptions,
-  work: (signal: AbortSignal) => Promise<T>,
+  work: (signal: AbortSignal, urgentAt: number) => Promise<T>,
 ): Promise<T> {
   const deadline = new Deadline(subject, options);
   try {
-    return await work(deadline.signal);
+    return await work(deadline.signal, deadline.urgentAt);
   } finally {
     deadline.end();
   }

@@ -3,6 +3,7 @@ import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
 import { inBackground } from '../../util/clock.ts';
 import { Deque } from '../../util/deque.ts';
 import { closed, isError } from '../../util/errors.ts';
+import { Wakeup } from '../../util/wakeup.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { randomHex, type LeaseName } from '../../protocol/lease-name.ts';
 import type { Deps } from '../../util/deps.ts';
@@ -15,6 +16,7 @@ import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { RetryPolicy, recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
+import { crowdWindowMs } from './crowd-backoff.ts';
 import { withDeadline, type WaitSubject, type WaitOptions } from './deadline.ts';
 import {
   changedStateLease,
@@ -34,6 +36,15 @@ export interface StateContext {
 interface StateSnapshot<State> {
   readonly state: State;
   readonly uid: string | undefined;
+}
+
+interface SubmitOptions {
+  /** Rejects the call with the abort reason, or with `UNKNOWN_OUTCOME` if the operation may have been applied. */
+  readonly signal: AbortSignal | undefined;
+  /** If true, an aborted call still waits for the outcome of a write that was already sent. */
+  readonly awaitsOutcome?: boolean;
+  /** See {@link PendingOperation.urgentAt}. */
+  readonly urgentAt: number;
 }
 
 /** Returns the result that the caller waits for, or undefined to keep waiting. */
@@ -58,6 +69,10 @@ export class StateCell<State, Operation, Result> {
   readonly #writer: string;
   readonly #closing = new AbortController();
   readonly #waiting = new Deque<PendingOperation<Operation, Result>>();
+  /** Wakes the backoff for a crowd when a call begins or gives up, and when the client closes. */
+  readonly #wakeup = new Wakeup();
+  /** When the backoff for a crowd ends. */
+  #retryAt = 0;
   #sequence = 0;
   /** Whether the last write showed that other processes also write this state. */
   #isShared = false;
@@ -91,13 +106,13 @@ export class StateCell<State, Operation, Result> {
    * Applies the operation exactly once, in one PUT together with other waiting operations. First sends a GET if the
    * state is unknown or other processes also write the state. Also sends a CREATE if there is no Lease.
    *
-   * @param signal - rejects the call with the abort reason, or with `UNKNOWN_OUTCOME` if the operation may have been
-   *   applied
-   * @param awaitsOutcome - if true, an aborted call still waits for the outcome of a write that was already sent
    * @throws LeaseholdError `CLOSED`, `UNKNOWN_OUTCOME`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or a rejection by the API
    *   server
    */
-  submit(operation: Operation, signal?: AbortSignal, awaitsOutcome = false): Promise<Result> {
+  submit(
+    operation: Operation,
+    { signal, awaitsOutcome = false, urgentAt }: SubmitOptions,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#closing.signal.aborted) throw closed();
       if (signal?.aborted) throw reasonOf(signal);
@@ -109,6 +124,7 @@ export class StateCell<State, Operation, Result> {
         operation,
         context: new AsyncResource('leasehold'),
         awaitsOutcome,
+        urgentAt,
         isSent: false,
         cancelReason: undefined,
         isOver: false,
@@ -124,9 +140,12 @@ export class StateCell<State, Operation, Result> {
       const onAbort = (): void => {
         leave();
         if (signal) this.#giveUp(pending, reasonOf(signal));
+        this.#wakeup.wake();
       };
       signal?.addEventListener('abort', onAbort, { once: true });
       const leave = this.#waiting.push(pending);
+      this.#retryAt = Math.min(this.#retryAt, urgentAt);
+      this.#wakeup.wake();
       this.#writing ??= inBackground(this.#context.deps.clock, () => this.#write());
     });
   }
@@ -174,7 +193,9 @@ export class StateCell<State, Operation, Result> {
 
   /** Like {@link submit}, with the caller's timeout and signal. */
   change(operation: Operation, options: WaitOptions): Promise<Result> {
-    return withDeadline(this.subject, options, (signal) => this.submit(operation, signal));
+    return withDeadline(this.subject, options, (signal, urgentAt) =>
+      this.submit(operation, { signal, urgentAt }),
+    );
   }
 
   /** Like {@link read}, with the caller's timeout and signal. */
@@ -194,6 +215,7 @@ export class StateCell<State, Operation, Result> {
   /** Rejects all waiting calls. Resolves when no write is in flight. */
   async close(): Promise<void> {
     this.#closing.abort(closed());
+    this.#wakeup.wake();
     await this.#writing;
   }
 
@@ -305,6 +327,8 @@ export class StateCell<State, Operation, Result> {
     // If other processes write too, read first: that is cheaper than a conflict followed by a read.
     let isReadFirst = this.#isShared && !this.#hasJustRead && !view.synced;
     const { version } = view;
+    /** The number of writes at the first read. A cached record may be old, and the writers since then are no crowd. */
+    let firstWrites: number | undefined;
     this.#hasJustRead = false;
     // Add the waiting operations to the batch even if the client is closing. They are then rejected with the batch,
     // instead of waiting forever.
@@ -340,7 +364,8 @@ export class StateCell<State, Operation, Result> {
         batch.written();
         return true;
       };
-      return { write: () => this.#replace(batch, reading, state), done };
+      if (wasRead || view.synced) firstWrites ??= reading.record.writes;
+      return { write: () => this.#replace(batch, reading, state, firstWrites), done };
     });
     if (!isSettled) throw closed();
   }
@@ -366,19 +391,38 @@ export class StateCell<State, Operation, Result> {
     batch: Batch<State, Operation, Result>,
     reading: ParsedState<State>,
     next: State,
+    firstWrites = reading.record.writes,
   ): Promise<LeaseOutcome> {
+    const { clock, random } = this.#context.deps;
     const { changes } = this.#view;
     this.#sequence += 1;
     const sequence = this.#sequence;
     const write = { sequence, from: this.#kind.note(reading.state) };
-    const wall = this.#context.deps.clock.wall();
+    const wall = clock.wall();
     const lease = changedStateLease(this.#kind, reading, next, this.#writer, write, wall);
     batch.sending(sequence, reading.record);
+    const sentAt = clock.now();
     const outcome = await this.#context.api.replace(lease);
     if (outcome.kind === 'done') this.#view.wrote(outcome.body, changes);
     else if (outcome.kind === 'refused' || !outcome.sent) batch.notWritten(sequence);
-    if (isConflict(outcome)) this.#isShared = true;
+    if (!isConflict(outcome)) return outcome;
+    this.#isShared = true;
+    const windowMs = crowdWindowMs(reading.record, firstWrites, clock.now() - sentAt);
+    // A write in doubt must be looked up before the crowd evicts it from the record.
+    if (windowMs > 0 && !batch.isInDoubt) await this.#backOff(batch, random() * windowMs);
     return outcome;
+  }
+
+  /** Waits for the delay, or until an operation is urgent, all callers have given up, or the client closes. */
+  async #backOff(batch: Batch<State, Operation, Result>, delayMs: number): Promise<void> {
+    const { clock } = this.#context.deps;
+    this.#retryAt = clock.now() + delayMs;
+    for (const { urgentAt } of [...batch.wanted, ...this.#waiting]) {
+      this.#retryAt = Math.min(this.#retryAt, urgentAt);
+    }
+    while (clock.now() < this.#retryAt && !batch.isOver && !this.#closing.signal.aborted) {
+      await this.#wakeup.sleep(clock, Math.ceil(this.#retryAt - clock.now()));
+    }
   }
 
   async #create(): Promise<LeaseOutcome> {

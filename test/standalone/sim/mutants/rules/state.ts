@@ -26,6 +26,14 @@ export const state: Rules = {
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/counter.test.ts' },
   },
+  'write-in-doubt-waits-for-the-crowd': {
+    rule: 'It does not wait for a crowd while one of its writes is in doubt',
+    without: 'The crowd evicts the write from the record, and its outcome stays unknown.',
+    file: 'src/primitives/state/state-cell.ts',
+    find: 'windowMs > 0 && !batch.isInDoubt',
+    replace: 'windowMs > 0',
+    shownBy: { test: 'test/standalone/virtual/state-crowd.test.ts' },
+  },
   'given-up-is-sent-again': {
     rule: 'An operation whose caller has given up is not sent again',
     without:
