@@ -1,7 +1,14 @@
-import { beforeAll } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Duration } from '../../../src/index.ts';
+import { openCluster } from '../../../src/kube/cluster.ts';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import { withField } from '../../../src/protocol/entry.ts';
+import { entryPatch } from '../../../src/protocol/entry-patch.ts';
+import { microTime } from '../../../src/protocol/lease.ts';
+import { withUntil } from '../../../src/protocol/metadata.ts';
+import { recordIn } from '../../../src/protocol/record.ts';
 import { primitives } from '../../integration/any-server/primitives.ts';
-import { client } from '../../../harness/cluster/helpers.ts';
+import { client, readLease } from '../../../harness/cluster/helpers.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 
 /** Runs the tests of all primitives under the guard, with each process in its own Pod. */
@@ -20,4 +27,36 @@ primitives(() => {
     return client(cluster, namespace, { kubeconfig, ttl });
   };
   return { cluster, namespace, join };
+});
+
+// The library hides a rejected patch by falling back to a PUT, so this test sends the patch itself.
+test("a holder's patch of its entry passes after another grant, and fails after the release", async () => {
+  const { cluster, namespace } = guarded;
+  const acquire = async (name: string) => {
+    const { kubeconfig } = await guarded.pod(name);
+    const { leasehold } = await client(cluster, namespace, { kubeconfig, identity: name });
+    onTestFinished(() => leasehold.close());
+    const metadata = { 'a&b': '<> \u2028"\\/~é' };
+    const held = await leasehold.semaphore('patched', { permits: 3 }).acquire({ metadata });
+    return { kubeconfig, held };
+  };
+  // The next grant adds a fence to the creator's entry, so another holder sends the patch.
+  await acquire('creator');
+  const { kubeconfig, held } = await acquire('patching');
+  const record = recordIn(await readLease(cluster, namespace, 'patched'));
+  const holder = record?.holders.find(({ session }) => session.startsWith('patching'));
+  if (!holder) throw new Error('the semaphore has no holder');
+  await acquire('other');
+
+  const { transport } = await openCluster({ kubeconfig });
+  onTestFinished(() => transport.close());
+  const send = (from: string, to: string) => {
+    const patch = entryPatch(record.uid, { ...holder, text: from }, to, microTime(Date.now()));
+    return leaseApi(transport, namespace, 60_000).jsonPatch('patched', patch);
+  };
+  const extended = withField(holder.text, 'data', withUntil(undefined, Date.now()));
+  expect(await send(holder.text, extended)).toMatchObject({ kind: 'done' });
+  expect(await send(holder.text, extended)).toMatchObject({ kind: 'refused', status: 422 });
+  await held.release();
+  expect(await send(extended, holder.text)).toMatchObject({ kind: 'refused', status: 422 });
 });
