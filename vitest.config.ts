@@ -25,7 +25,7 @@ const SLOW = [
   'test/integration/any-server/{cli-lock-server-outside,cli-server-crash}.test.ts',
   'test/integration/embedded/copies.test.ts',
   'test/integration/examples/{plays,run}.test.ts',
-  'test/standalone/sim/{replay,run}.test.ts',
+  'test/standalone/sim/{replay,run,explore/run}.test.ts',
 ];
 
 /** These files of `npm test` measure a process through /proc, so other platforms leave them out. */

@@ -1,6 +1,6 @@
-import { Worker } from 'node:worker_threads';
 import { EMPTY_TALLY, sum, type Tally } from './scenario.ts';
 import { simulate, traceTimers, type Failure, type Run } from './simulate.ts';
+import { runInThreads } from './threads.ts';
 
 export interface CampaignOptions {
   readonly first: number;
@@ -55,30 +55,8 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
     for (let job = nextJob(); job; job = nextJob())
       onResult(await simulate(job.seed, job.scenario));
   } else {
-    await Promise.all(Array.from({ length: workers }, () => work(nextJob, onResult)));
+    await runInThreads(new URL('./worker.ts', import.meta.url), workers, { nextJob, onResult });
   }
   Error.stackTraceLimit = stackTraceLimit;
   return { tally, failure, seconds: (performance.now() - startedAt) / 1_000 };
-}
-
-/** Runs seeds in one worker thread until none are left. */
-async function work(nextJob: () => Job | undefined, onResult: (run: Run) => void): Promise<void> {
-  const worker = new Worker(new URL('./worker.ts', import.meta.url));
-  try {
-    await new Promise<void>((resolve, reject) => {
-      const go = (): void => {
-        const job = nextJob();
-        if (job) worker.postMessage(job);
-        else resolve();
-      };
-      worker.on('message', (run: Run) => {
-        onResult(run);
-        go();
-      });
-      worker.on('error', reject);
-      go();
-    });
-  } finally {
-    await worker.terminate();
-  }
 }

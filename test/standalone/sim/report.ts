@@ -2,6 +2,7 @@ import { CONNECTIONS } from './faults/connections.ts';
 import { MACHINES } from './faults/machines.ts';
 import { UNSAFE_ACTIONS, MANUAL_EDITS } from './faults/manual-actions.ts';
 import { ETCD, PARTIAL_OUTAGES, SERVERS } from './faults/servers.ts';
+import { headlineOf } from './finding.ts';
 import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';
 
@@ -37,13 +38,13 @@ export function render(tally: Tally, seconds: number): string {
 
 /** Formats a failed run: its timeline, the violated invariant, and the command that replays the run. */
 export function renderFailure(failure: Failure, maxLines: number): string {
-  const { seed, scenario, invariant, message, timeline } = failure;
+  const { seed, scenario, timeline } = failure;
   const left = timeline.length - maxLines;
   return [
     ...(left > 0 ? [`(${String(left)} lines before: --lines ${String(timeline.length)})`] : []),
     ...timeline.slice(-maxLines),
     '',
-    invariant === undefined ? `ERROR ${message}` : `INVARIANT ${invariant}: ${message}`,
+    headlineOf(failure),
     `seed      ${String(seed)}`,
     `scenario  ${scenario}`,
     `replay    npm run sim -- --seed ${String(seed)} --scenario ${scenario}`,

@@ -1,23 +1,15 @@
-import { isLeaseholdError } from '../../../src/util/errors.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
-import { NotInTime } from '../../../src/testing/virtual/time.ts';
 import { BudgetChecker } from './budget-checker.ts';
-import { Violation, type Invariant } from './invariants/violation.ts';
+import { findingOf, type Finding } from './finding.ts';
 import { World, type WorldOptions } from './world/world.ts';
 import type { Tally } from './scenario.ts';
 import { close } from './scenarios/ending.ts';
 import { scenarioOf } from './scenarios/index.ts';
-import { timelineOf } from './timeline.ts';
 
 /** A run that violated an invariant or threw an error. */
-export interface Failure {
+export interface Failure extends Finding {
   readonly seed: number;
   readonly scenario: string;
-  /** The violated invariant; undefined if an unexpected error was thrown. */
-  readonly invariant: Invariant | undefined;
-  readonly message: string;
-  /** The requests, events and faults of the run, one per line, in time order. */
-  readonly timeline: readonly string[];
 }
 
 export interface Run {
@@ -46,13 +38,7 @@ export async function simulate(
     for (const { host } of living) host.cut = false;
     await close(world, living);
   } catch (error) {
-    failure = {
-      seed,
-      scenario: scenario.name,
-      invariant: invariantOf(error),
-      message: messageOf(error),
-      timeline: timelineOf(world),
-    };
+    failure = { seed, scenario: scenario.name, ...findingOf(error, world) };
   }
   inspect(world);
   const { operations, faults } = world;
@@ -86,17 +72,4 @@ function serversOf(seed: number): WorldOptions {
  */
 export function traceTimers(): void {
   VirtualHost.tracing = true;
-}
-
-function invariantOf(error: unknown): Invariant | undefined {
-  if (error instanceof Violation) return error.invariant;
-  // All simulated processes have the permissions that they need. `FORBIDDEN` therefore means that a process stopped
-  // retrying after a temporary 403.
-  if (isLeaseholdError(error, 'FORBIDDEN')) return 'gave-up';
-  return error instanceof NotInTime ? 'stuck' : undefined;
-}
-
-function messageOf(error: unknown): string {
-  if (error instanceof Violation) return error.message;
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

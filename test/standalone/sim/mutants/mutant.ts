@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ProgramName } from '../explore/programs.ts';
 import type { Invariant } from '../invariants/violation.ts';
 
 /** A text replacement in a source file. Differences in line breaks and indentation are ignored when matching `find`. */
@@ -28,7 +29,7 @@ export interface Mutant extends Edit {
 /** The mutants of one part of the protocol, by name. */
 export type Rules = Readonly<Record<string, Omit<Mutant, 'name'>>>;
 
-/** The simulator run or the test that must fail when the mutant is applied. */
+/** The simulator run, the search or the test that must fail when the mutant is applied. */
 export type Evidence =
   | {
       /** The name of a simulator scenario. */
@@ -38,6 +39,8 @@ export type Evidence =
       /** The run must violate one of these invariants. By default, any violation counts. */
       readonly breaks?: readonly Invariant[];
     }
+  /** A program of `npm run explore`. A schedule with at most one deviation must violate an invariant. */
+  | { readonly program: ProgramName }
   /** The path of a test file. */
   | { readonly test: string };
 

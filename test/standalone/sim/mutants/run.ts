@@ -4,8 +4,10 @@
  * exits with 1 if a seed or test that detected a mutant fails on the unchanged code.
  */
 import { parseArgs } from 'node:util';
+import { PROGRAMS, type ProgramName } from '../explore/programs.ts';
+import { search } from '../explore/search.ts';
 import { simulate } from '../simulate.ts';
-import type { Mutant } from './mutant.ts';
+import type { Evidence, Mutant } from './mutant.ts';
 import { MUTANTS } from './rules/index.ts';
 import { type Verdict, WorkingCopy } from './trial.ts';
 
@@ -65,9 +67,14 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
   process.exitCode = bad.length + alarms.length === 0 ? 0 : 1;
 }
 
+function nameOf(evidence: Evidence): string {
+  if ('program' in evidence) return `explore ${evidence.program}`;
+  return 'test' in evidence ? evidence.test : evidence.scenario;
+}
+
 function line({ mutant, verdict }: Tried): string {
   const { name, shownBy } = mutant;
-  const where = 'test' in shownBy ? shownBy.test : shownBy.scenario;
+  const where = nameOf(shownBy);
   const at =
     verdict.kind === 'killed' && verdict.seed !== undefined ? ` seed ${String(verdict.seed)}` : '';
   const what = verdict.kind === 'killed' ? verdict.by : verdict.kind.toUpperCase();
@@ -81,17 +88,20 @@ function line({ mutant, verdict }: Tried): string {
 }
 
 /**
- * Reruns the seeds and tests that detected a mutant, this time on the unchanged code. Returns the seeds and tests that
+ * Reruns the seeds, searches and tests that detected a mutant, this time on the unchanged code. Returns those that
  * still fail. They fail with or without the mutant, so they do not detect it.
  */
 async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]> {
   const files = new Set<string>();
+  const programs = new Set<ProgramName>();
   const seeds = new Map<string, { readonly seed: number; readonly scenario: string }>();
   for (const { mutant, verdict } of tried) {
     const { shownBy } = mutant;
     if (verdict.kind !== 'killed') continue;
     if ('test' in shownBy) {
       files.add(shownBy.test);
+    } else if ('program' in shownBy) {
+      programs.add(shownBy.program);
     } else {
       const { scenario } = shownBy;
       const seed = verdict.seed ?? shownBy.seeds[0];
@@ -105,6 +115,10 @@ async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]>
   for (const [name, { seed, scenario }] of seeds) {
     const { failure } = await simulate(seed, scenario);
     if (failure) alarms.push(`${name} fails without any mutant: ${failure.message}`);
+  }
+  for (const name of programs) {
+    const { failure } = await search(PROGRAMS[name], 1);
+    if (failure) alarms.push(`explore ${name} fails without any mutant: ${failure.message}`);
   }
   const failed = await testing;
   if (failed !== undefined) alarms.push(`a test fails without any mutant: ${failed}`);

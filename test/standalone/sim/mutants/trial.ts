@@ -11,13 +11,14 @@ const TIMEOUT_MS = 600_000;
 /** A failure with one of these messages means that the mutant was detected. Any other failure counts as a crash. */
 const DETECTION_MESSAGE =
   /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
+const VIOLATION = /^INVARIANT ([^:]+)/m;
 
 export type Verdict =
   | {
       readonly kind: 'killed';
       /** The invariant or test that detected the mutant. */
       readonly by: string;
-      /** The simulator seed that detected the mutant. Undefined if a test file detected the mutant. */
+      /** The simulator seed that detected the mutant. Undefined if a test file or a search detected the mutant. */
       readonly seed: number | undefined;
       readonly seconds: number;
     }
@@ -64,7 +65,8 @@ export class WorkingCopy implements Disposable {
       writeFileSync(path, code);
     }
     const { shownBy } = mutant;
-    if (!('test' in shownBy)) return await simulate(directory, shownBy);
+    if ('program' in shownBy) return await explore(directory, shownBy.program);
+    if ('scenario' in shownBy) return await simulate(directory, shownBy);
     const first = await test(directory, [shownBy.test, '--bail=1']);
     // If the first failure is a crash, a later test may still detect the mutant.
     return first.kind === 'failed' ? await test(directory, [shownBy.test]) : first;
@@ -82,7 +84,7 @@ type Finding =
  */
 async function simulate(
   directory: string,
-  { scenario, seeds: [first, last], breaks }: Exclude<Evidence, { readonly test: string }>,
+  { scenario, seeds: [first, last], breaks }: Extract<Evidence, { readonly scenario: string }>,
 ): Promise<Finding> {
   const wanted: readonly string[] | undefined = breaks;
   const other = new Set<string>();
@@ -94,7 +96,7 @@ async function simulate(
       ...['--lines', '1'],
     ]);
     if (status === 0) break;
-    const [, by] = /^INVARIANT ([^:]+)/m.exec(output) ?? [];
+    const [, by] = VIOLATION.exec(output) ?? [];
     const [, seed] = /^seed +(\d+)$/m.exec(output) ?? [];
     if (by === undefined) return { kind: 'failed', why: tail(status, output) };
     if (wanted?.includes(by) ?? true) return { kind: 'killed', by, seed: Number(seed) };
@@ -104,6 +106,14 @@ async function simulate(
   if (other.size === 0 || !wanted) return { kind: 'survived' };
   const [found, expected] = [[...other].join(' and '), wanted.join(' or ')];
   return { kind: 'failed', why: `breaks ${found}, and has to break ${expected}` };
+}
+
+async function explore(directory: string, program: string): Promise<Finding> {
+  const { status, output } = await run(directory, ['test/standalone/sim/explore/run.ts', program]);
+  if (status === 0) return { kind: 'survived' };
+  const [, by] = VIOLATION.exec(output) ?? [];
+  if (by === undefined) return { kind: 'failed', why: tail(status, output) };
+  return { kind: 'killed', by, seed: undefined };
 }
 
 interface Report {

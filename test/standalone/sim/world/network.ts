@@ -5,6 +5,7 @@ import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { Lane } from '../../../../src/kube/transport/sockets.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../../src/testing/virtual/stream.ts';
+import type { Delivery } from './delivery.ts';
 import { TrafficMeter } from './meter.ts';
 import { unknown } from './responses.ts';
 import type { ApiServer } from './control-plane.ts';
@@ -112,8 +113,8 @@ export class Network {
         settle(unknown('no response before the deadline')),
       );
       signal?.addEventListener('abort', abort, { once: true });
-      const trip = new RoundTrip<T>(this.#world, host, this, settle);
-      trip.go(request, serve, fault);
+      const trip = new RoundTrip<T>(this.#world, host, this, request, settle);
+      trip.go(serve, fault);
     });
   }
 }
@@ -124,6 +125,7 @@ class RoundTrip<T> {
   readonly #world: World;
   readonly #host: VirtualHost;
   readonly #network: Network;
+  readonly #request: SentRequest;
   readonly #server: ApiServer;
   readonly #incarnation: number;
   readonly #slowness: { there: number; back: number };
@@ -133,24 +135,27 @@ class RoundTrip<T> {
     world: World,
     host: VirtualHost,
     network: Network,
+    request: SentRequest,
     settle: (outcome: Outcome<T>) => void,
   ) {
     this.#world = world;
     this.#host = host;
     this.#network = network;
+    this.#request = request;
     this.#server = network.server;
     this.#incarnation = network.server.incarnation;
     this.#slowness = network.slowness;
     this.#settle = settle;
   }
 
-  go(request: SentRequest, serve: (server: ApiServer) => Outcome<T>, fault: Fault | undefined) {
+  go(serve: (server: ApiServer) => Outcome<T>, fault: Fault | undefined) {
     const world = this.#world;
+    const request = this.#request;
     // A stalled process sends the request only when it resumes.
     const leavesAt = this.#host.reached;
     const leaves = leavesAt - world.time.now;
     const arrive = (there: number, back: number | undefined): void => {
-      world.time.schedule(leaves + there, () => {
+      this.#transmit(READS.has(request.verb) ? 'read' : 'write', leaves + there, () => {
         if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
         if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
         const outcome = this.#outcomeOf(request, serve);
@@ -220,12 +225,20 @@ class RoundTrip<T> {
   }
 
   #respond(outcome: Outcome<T>, delay: number): void {
-    this.#world.time.schedule(delay, () => {
+    this.#transmit('response', delay, () => {
       const isReset = outcome.kind === 'done' && this.#server.incarnation !== this.#incarnation;
       if (this.#host.cut || isReset) dropResponse(outcome);
       if (this.#host.cut) return;
       this.#host.run(() => this.#settle(isReset ? unknown('connection reset') : outcome));
     });
+  }
+
+  #transmit(kind: Delivery['kind'], delay: number, deliver: () => void): void {
+    const world = this.#world;
+    const host = this.#host;
+    const subject = `${this.#request.verb} ${this.#request.name}`;
+    const reset = (): void => host.run(() => this.#settle(unknown('connection reset')));
+    world.time.schedule(delay, () => world.dispatch({ kind, host, subject, deliver, reset }));
   }
 }
 

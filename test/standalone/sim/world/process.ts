@@ -7,6 +7,7 @@ import type { Election } from '../../../../src/primitives/election/election.ts';
 import type { ElectionOptions, StandOptions } from '../../../../src/primitives/election/options.ts';
 import type { Leadership } from '../../../../src/primitives/election/term.ts';
 import { Hold, type Held } from '../../../../src/primitives/hold/held.ts';
+import type { HoldAll } from '../../../../src/primitives/hold/held-all.ts';
 import type { Lock } from '../../../../src/primitives/hold/lock.ts';
 import type { AcquireOptions, TryOptions } from '../../../../src/primitives/hold/options.ts';
 import { ReadWriteLock } from '../../../../src/primitives/hold/read-write-lock.ts';
@@ -62,7 +63,6 @@ export class VirtualProcess {
    * fences.
    */
   readonly #byGrant = new Map<string, Held>();
-  #lastAcquired: { attempt: string; fence: bigint } | undefined;
 
   constructor(world: World, name: string, random: Random, options: ProcessOptions) {
     this.name = name;
@@ -161,6 +161,18 @@ export class VirtualProcess {
       return this.#tracked(lock, await this.#take(lock, options, spec), spec);
     } finally {
       over();
+    }
+  }
+
+  /** Calls `lockAll().acquire()`, and registers each held lock with the invariant checkers. */
+  async acquireAll(locks: readonly string[]): Promise<HoldAll<string>> {
+    const waits = locks.map((lock) => this.waits(lock));
+    try {
+      const all = (await this.locks.lockAll(locks).acquire()) as HoldAll<string>;
+      for (const held of all.holds) this.#tracked(held.name, held);
+      return all;
+    } finally {
+      for (const over of waits) over();
     }
   }
 
@@ -285,7 +297,6 @@ export class VirtualProcess {
     const { time, invariants } = this.#world;
     this.events.push({ ...event, at: time.now });
     if (event.type === 'void') this.meter.abandoned += 1;
-    if (event.type === 'acquired') this.#lastAcquired = event;
     const held =
       event.type === 'lost'
         ? this.#byAttempt.get(event.attempt)
@@ -298,7 +309,7 @@ export class VirtualProcess {
 
   #tracked(lock: string, held: Held, spec?: HoldSpec): Held {
     const { registry, progress, time } = this.#world;
-    const attempt = this.#attemptOf(held.fence);
+    const attempt = this.#attemptOf(held);
     const claim = {
       name: lock,
       who: `${this.name} (${String(held.fence)})`,
@@ -381,13 +392,12 @@ export class VirtualProcess {
   }
 
   /**
-   * Returns the attempt id of the latest `acquired` event with this fence. Checking only the last `acquired` event is
+   * Returns the attempt id of the latest `acquired` event of this hold. Checking only the last `acquired` event is
    * not enough, because several locks can be granted at once.
    */
-  #attemptOf(fence: bigint): string {
-    if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;
+  #attemptOf({ name, fence }: Held): string {
     const acquired = this.events.findLast(
-      (event) => event.type === 'acquired' && event.fence === fence,
+      (event) => event.type === 'acquired' && event.lock === name && event.fence === fence,
     );
     if (acquired && 'attempt' in acquired) return acquired.attempt;
     const unknown = new Error(`${this.name} holds ${String(fence)}, and was granted no such thing`);

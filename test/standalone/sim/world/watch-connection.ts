@@ -98,7 +98,7 @@ export class WatchConnection implements OpenWatch {
   #deliver(task: () => void): void {
     const { time, latency } = this.#world;
     this.#lastAt = Math.max(this.#lastAt, time.now + this.#server.lag + latency());
-    time.schedule(this.#lastAt - time.now, () => {
+    const deliver = (): void => {
       if (this.#silent) return;
       if (this.#host.cut) {
         // The client's network is cut, so the event cannot be delivered. The watch stops, and the client gets no error.
@@ -107,6 +107,17 @@ export class WatchConnection implements OpenWatch {
       } else {
         this.#host.run(task);
       }
+    };
+    time.schedule(this.#lastAt - time.now, () => {
+      if (this.#silent) return;
+      this.#world.dispatch({
+        kind: 'event',
+        host: this.#host,
+        subject: this.name,
+        stream: this,
+        deliver,
+        reset: () => this.reset(),
+      });
     });
   }
 }

@@ -11,6 +11,7 @@ import { checkWrite, type Write } from '../invariants/records.ts';
 import { Violation } from '../invariants/violation.ts';
 import { Connections } from './connections.ts';
 import { ControlPlane } from './control-plane.ts';
+import type { Delivery } from './delivery.ts';
 import { Registry } from './registry.ts';
 import { READS, type Fault, type SentRequest } from './network.ts';
 import { VirtualProcess, type ProcessOptions } from './process.ts';
@@ -89,6 +90,8 @@ export class World {
   hesitation: (() => number) | undefined;
   /** Returns the one-way network latency, in ms. */
   latency: () => number = () => 1;
+  /** Decides when a message that has crossed the network takes effect. */
+  dispatch: (delivery: Delivery) => void = ({ deliver }) => deliver();
   readonly #injected: ((request: SentRequest) => Fault | undefined)[] = [];
   readonly #seed: number;
   #broken: Error | undefined;

@@ -49,7 +49,7 @@ export const doubt: Rules = {
     file: 'src/session/session.ts',
     find: 'if (this.doubtful)',
     replace: 'if (this.doubtful && !this.session.valid)',
-    shownBy: { scenario: 'doubt', seeds: [128, 188] },
+    shownBy: { program: 'try' },
   },
   'void-not-told': {
     rule: 'its session lists it in `leasehold.dev/void` and renews at once',
@@ -76,7 +76,7 @@ export const doubt: Rules = {
     replace: `
       api.create(lease, { ...limits, priority, dueAt: target.dueAt, hedging }).then((first) => (first.kind === 'unknown' ? api.create(lease, { ...limits, priority, dueAt: target.dueAt, hedging }) : first))
     `,
-    shownBy: { scenario: 'doubt', seeds: [61, 160] },
+    shownBy: { program: 'try' },
   },
   'write-sent-twice': {
     rule: 'The transport never repeats a write whose outcome is unknown',

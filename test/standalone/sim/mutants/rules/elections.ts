@@ -32,7 +32,7 @@ export const elections: Rules = {
       const forced = { ...next, metadata: { ...next.metadata, uid, resourceVersion } };
       const outcome = await (lease ? api.replace(forced, limits) : api.create(next, limits));
     `,
-    shownBy: { scenario: 'elections', seeds: [1, 40] },
+    shownBy: { program: 'election' },
   },
   'transitions-not-counted': {
     rule: 'takes it by compare-and-swap with `leaseTransitions` + 1',

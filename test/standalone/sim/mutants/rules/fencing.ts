@@ -31,7 +31,7 @@ export const fencing: Rules = {
     file: 'src/protocol/settle.ts',
     find: 'String(record.version + 1n)',
     replace: 'String(record.version)',
-    shownBy: { scenario: 'locks', seeds: [1, 240] },
+    shownBy: { program: 'mutex' },
   },
   'turns-without-fence': {
     rule: 'plus the number of earlier turns on the entry',

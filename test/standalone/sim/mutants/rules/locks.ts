@@ -92,7 +92,7 @@ export const locks: Rules = {
     file: 'src/primitives/lock/acquisition.ts',
     find: 'grant?.attempt.session.valid === true',
     replace: 'grant !== undefined',
-    shownBy: { scenario: 'locks', seeds: [393, 693] },
+    shownBy: { program: 'mutex' },
   },
   'watch-is-trusted': {
     rule: 'waits for an event, a death, or the next poll',
