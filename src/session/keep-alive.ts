@@ -3,7 +3,8 @@ import { ExponentialBackoff } from '../util/backoff.ts';
 import { inBackground, type Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
 import type { Renewal } from '../util/events.ts';
-import { microTime, versionOf, type Lease } from '../protocol/lease.ts';
+import { versionOf, type Lease } from '../protocol/lease.ts';
+import { microsecondAfter, nextRenewTime } from '../protocol/renew-time.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { LeaseApi, RequestLimits } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
@@ -88,6 +89,8 @@ export class KeepAlive {
   readonly #onRenewal: Deps['onRenewal'];
   /** The renewals with an unknown outcome. Maps each `renewTime` to the time when the request was sent. */
   readonly #unconfirmedRenewals = new Map<string, number>();
+  /** The last `renewTime` that was sent, whether or not it was stored. */
+  #lastRenewTime: string | undefined;
 
   /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
@@ -103,6 +106,7 @@ export class KeepAlive {
     const initialMs = deps.times.retryEvery;
     this.#backoff = new ExponentialBackoff({ ...BACKOFF, initialMs }, deps.random);
     this.#lease = lease;
+    this.#lastRenewTime = lease.spec?.renewTime ?? undefined;
     this.#validUntil = validUntil(sentAt, deps.times.ttl, deps.times.margin);
   }
 
@@ -379,13 +383,12 @@ export class KeepAlive {
    * does not store an unchanged Lease, so other processes would miss a renewal with the same time.
    */
   #nextRenewTime(): string {
-    let wall = this.#clock.wall();
-    for (;;) {
-      const renewTime = microTime(wall);
-      const taken =
-        renewTime === this.#lease.spec?.renewTime || this.#unconfirmedRenewals.has(renewTime);
-      if (!taken) return renewTime;
-      wall += 0.001;
+    let renewTime = nextRenewTime(this.#lastRenewTime, this.#clock.wall());
+    // A clock that was set back can meet an earlier value.
+    while (renewTime === this.#lease.spec?.renewTime || this.#unconfirmedRenewals.has(renewTime)) {
+      renewTime = microsecondAfter(renewTime);
     }
+    this.#lastRenewTime = renewTime;
+    return renewTime;
   }
 }

@@ -42,13 +42,14 @@ export class LeaderObservation {
   ownTerm: TermLease | undefined;
 
   /**
-   * Records the Lease as seen at `now`. Returns the time since which the Lease's holder and `renewTime` have been
+   * Records the Lease as seen at `now`. Returns the time since which the Lease's term and `renewTime` have been
    * unchanged.
    */
   update(lease: Lease, now: number): number {
     const { uid } = lease.metadata;
-    const { holderIdentity, renewTime } = lease.spec ?? {};
-    const heartbeat = `${uid ?? ''} ${holderIdentity ?? ''} ${renewTime ?? ''}`;
+    const { holderIdentity, leaseTransitions, renewTime } = lease.spec ?? {};
+    // If the leader's date stands still, its next term repeats the values of `renewTime`.
+    const heartbeat = `${uid ?? ''} ${holderIdentity ?? ''} ${String(leaseTransitions)} ${renewTime ?? ''}`;
     const since = this.#observation.observe(heartbeat, now);
     return this.ownTerm?.unrenewedSince(lease) ?? since;
   }

@@ -116,6 +116,15 @@ export const elections: Rules = {
     replace: "${renewTime ?? ''} ${lease.metadata.resourceVersion ?? ''}`",
     shownBy: { test: 'test/standalone/virtual/election.test.ts' },
   },
+  'new-term-is-no-renewal': {
+    rule: 'A change of `leaseTransitions` counts as a renewal',
+    without:
+      "If the leader's date stands still, a candidate mistakes its new term for an old one that was never renewed.",
+    file: 'src/primitives/election/observe.ts',
+    find: '${String(leaseTransitions)}',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
+  },
   'candidate-trusts-stated-duration': {
     rule: 'the longer `leaseDuration`, its own or the stated one',
     without:

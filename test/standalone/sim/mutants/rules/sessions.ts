@@ -73,9 +73,27 @@ export const sessions: Rules = {
     rule: 'and a new `renewTime`',
     without: 'The server stores nothing. Others see no renewal, and revoke a living session.',
     file: 'src/session/keep-alive.ts',
-    find: 'if (!taken) return renewTime;',
-    replace: 'if (!taken) return this.#lease.spec?.renewTime ?? renewTime;',
+    find: 'return renewTime;',
+    replace: 'return this.#lease.spec?.renewTime ?? renewTime;',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
+  },
+  'renew-time-repeats': {
+    rule: 'the process sends that value plus 1 µs',
+    without:
+      'If the date stands still, an observer reads the same value a TTL apart, and revokes a live session.',
+    file: 'src/session/keep-alive.ts',
+    find: 'this.#lastRenewTime = renewTime;',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
+  },
+  'renew-time-ignores-corrections': {
+    rule: 'It follows a larger correction of the date',
+    without:
+      'After a clock is corrected, renewals keep the wrong time, and the operator cannot prove a death.',
+    file: 'src/protocol/renew-time.ts',
+    find: '&& last < microTime(wall + MIN_CORRECTION_MS)',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
   },
   'blank-session-renewed': {
     rule: 'if `uid` and holder are still its own / With an empty `holderIdentity` the session is dead, for every process and for all of its locks',
