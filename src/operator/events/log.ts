@@ -2,7 +2,7 @@ import type { EventLogger } from '../../client/log.ts';
 import { OUT_OF_SERVICE_TAINT } from '../../protocol/pod-lock/node-state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { textOf } from '../../util/errors.ts';
-import type { ContainerEnd, Doubt } from '../proofs/death.ts';
+import { AMBIGUOUS_EXIT_CODE, type ContainerEnd, type Doubt } from '../proofs/death.ts';
 import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 import type { Report, Reporter } from './report.ts';
 
@@ -38,6 +38,12 @@ const CLOCK_SKEW_TEXTS: Readonly<Record<Doubt, string>> = {
   end: "when the holder's container ended",
 };
 
+function doubtText(why: Doubt, { exitCode }: ContainerEnd): string {
+  const skew = `the clocks of its holder's node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
+  if (why !== 'end' || exitCode !== AMBIGUOUS_EXIT_CODE) return skew;
+  return `${skew}, or the holder still runs despite exit code ${String(exitCode)}: if the renewals continue, stop that process on its node`;
+}
+
 function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed' }>): void {
   const event = report.type;
   if (report.type === 'revoked') {
@@ -61,7 +67,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.info({ event, namespace, lease, proof: withIsoTimes(proof), tookMs }, message);
   } else if (report.type === 'doubtful') {
     const { namespace, lease, holder, why, proof } = report;
-    const message = `Lease ${lease} is not released early, and has to expire: the clocks of its holder's node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
+    const message = `Lease ${lease} is not released early, and has to expire: ${doubtText(why, proof)}`;
     logger.warn({ event, namespace, lease, holder, why, proof: withIsoTimes(proof) }, message);
   } else if (report.type === 'leader-label') {
     const { change, namespace, pod, election } = report;

@@ -56,7 +56,7 @@ export function verdictOn(
 ): Verdict | undefined {
   const since = endOfSession(pod, session);
   if (!since) return undefined;
-  const { proof, ends } = since;
+  const { proof, ends, mayHaveSurvived } = since;
   // A revoked session is dead, no matter which client revoked it.
   if (isSessionRevoked(session)) return { kind: 'dead', isObserved: true, proof };
   const { metadata, spec } = session;
@@ -69,6 +69,7 @@ export function verdictOn(
   }
   const judgement = judge({
     ends,
+    mayHaveSurvived,
     seen: created,
     mayBeSameSecond: false,
     renewTime,
@@ -109,7 +110,7 @@ export function mayServeOutside({ hostname, containers }: ObservedPod): boolean 
 export function endOfSession(
   pod: ObservedPod,
   session: Lease,
-): { readonly proof: Proof; readonly ends: readonly Termination[] } | undefined {
+): (Ending & { readonly proof: Proof }) | undefined {
   if (!isSession(session) || session.metadata.namespace !== pod.namespace) return undefined;
   const owners = session.metadata.ownerReferences ?? [];
   if (owners.length !== 1 || owners[0]?.kind !== 'Pod' || owners[0].uid !== pod.uid) {
@@ -118,13 +119,23 @@ export function endOfSession(
   const sessionStart = Date.parse(session.spec?.acquireTime ?? '');
   if (Number.isNaN(sessionStart)) return undefined;
   const since = endSince(pod, session.metadata.annotations?.[CONTAINER_ANNOTATION], sessionStart);
-  return since && { proof: { ...since.end, sessionStart }, ends: since.ends };
+  return since && { ...since, proof: { ...since.end, sessionStart } };
 }
 
 interface Ending {
   readonly end: ContainerEnd;
   /** The terminations of all containers in which the process may have run. */
   readonly ends: readonly Termination[];
+  /** Whether the process may have outlived a reported termination of those containers. */
+  readonly mayHaveSurvived: boolean;
+}
+
+/** containerd and CRI-O also report this exit code if they lose a container's shim, while its processes still run. */
+export const AMBIGUOUS_EXIT_CODE = 255;
+
+/** The previous run counts too, because its surviving process can begin a session or term during the next run. */
+function mayHaveSurvivor({ terminations }: ObservedContainer): boolean {
+  return terminations.some(({ exitCode }) => exitCode === AMBIGUOUS_EXIT_CODE);
 }
 
 /**
@@ -153,7 +164,7 @@ export function endSince(
   }
   const during = mainContainers.flatMap((one) => endOfRun(pod, one, start) ?? []);
   const [last] = during.toSorted((a, b) => b.end.finishedAt - a.end.finishedAt);
-  return last && { ...last, ends };
+  return last && { ...last, ends, mayHaveSurvived: mainContainers.some(mayHaveSurvivor) };
 }
 
 /**
@@ -164,9 +175,11 @@ function endOfPod(pod: ObservedPod, start: number): Ending | undefined {
   const { containers } = pod;
   if (mayServeOutside(pod)) return undefined;
   if (containers.some(({ mayRun }) => mayRun)) return undefined;
+  // A dead sidecar misses its renewals, but a surviving program still relies on the last one.
+  if (containers.some(mayHaveSurvivor)) return undefined;
   if (!containers.some((one) => endOfRun(pod, one, start))) return undefined;
-  const endings = containers.flatMap(({ name, terminations }) =>
-    terminations.map((run) => endingOf(pod, name, run)),
+  const endings = containers.flatMap((one) =>
+    one.terminations.map((run) => endingOf(pod, one, run)),
   );
   return endings.toSorted((a, b) => b.end.finishedAt - a.end.finishedAt)[0];
 }
@@ -174,21 +187,21 @@ function endOfPod(pod: ObservedPod, start: number): Ending | undefined {
 /** Returns the termination of the container instance that was running at the time `start`. */
 function endOfRun(
   pod: ObservedPod,
-  { name, terminations }: ObservedContainer,
+  container: ObservedContainer,
   start: number,
 ): Ending | undefined {
-  const run = terminations.find((one) => isDuring(start, one));
-  return run && endingOf(pod, name, run);
+  const run = container.terminations.find((one) => isDuring(start, one));
+  return run && endingOf(pod, container, run);
 }
 
 function endingOf(
   { name: pod, uid: podUid }: ObservedPod,
-  container: string,
+  container: ObservedContainer,
   run: Termination,
 ): Ending {
   const { containerID, reason, exitCode, finishedAt } = run;
-  const end = { pod, podUid, container, containerID, reason, exitCode, finishedAt };
-  return { end, ends: [run] };
+  const end = { pod, podUid, container: container.name, containerID, reason, exitCode, finishedAt };
+  return { end, ends: [run], mayHaveSurvived: mayHaveSurvivor(container) };
 }
 
 /** Whether this container instance was running at the time `start`. A restart creates a new instance. */
@@ -207,7 +220,7 @@ export type Judgement =
   | {
       readonly kind: 'dead';
       /**
-       * Whether the operator was watching the Pod when the kubelet first reported the termination. If false, the
+       * Whether the runtime certainly saw the exit, and the operator saw the kubelet's first report of it. If false, the
        * process must also miss a renewal before it counts as dead.
        */
       readonly isObserved: boolean;
@@ -238,6 +251,7 @@ function agree(written: number, stored: number, latency: number): boolean {
 export function judge(evidence: {
   /** The terminations of all containers in which the process may have run. */
   readonly ends: readonly Termination[];
+  readonly mayHaveSurvived: boolean;
   /** A time at which the process was certainly running, by the API server's clock, truncated to seconds. */
   readonly seen: number;
   /**
@@ -253,7 +267,7 @@ export function judge(evidence: {
   readonly serverTime: number | undefined;
   /**
    * How long the process must have sent no renewal before it counts as dead, in milliseconds. Applies only if the
-   * operator missed the kubelet's first report of the termination.
+   * operator missed the kubelet's first report of the termination, or if the process may have survived it.
    */
   readonly silence: number;
 }): Judgement | undefined {
@@ -266,10 +280,14 @@ export function judge(evidence: {
   // The process was still running at the time `seen`, so an earlier termination does not prove its death. Do not report
   // clock skew here, because both times may simply fall in the same second.
   if (ends.some(({ finishedAt }) => finishedAt < latest)) return undefined;
-  const isObserved = ends.every(
-    ({ finishedAt, reportedAt }) =>
-      reportedAt !== undefined && latest <= reportedAt && finishedAt <= reportedAt + RESOLUTION_MS,
-  );
+  const isObserved =
+    !evidence.mayHaveSurvived &&
+    ends.every(
+      ({ finishedAt, reportedAt }) =>
+        reportedAt !== undefined &&
+        latest <= reportedAt &&
+        finishedAt <= reportedAt + RESOLUTION_MS,
+    );
   if (isObserved) return { kind: 'dead', isObserved };
   if (serverTime === undefined) return undefined;
   if (last > serverTime + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };

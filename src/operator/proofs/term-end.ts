@@ -77,6 +77,7 @@ export function verdictOnTerm(lease: Lease, facts: TermFacts): TermVerdict | und
   const later = since.ends.filter(({ finishedAt }) => isUnique && finishedAt >= renewedAt);
   const judgement = judge({
     ends: later.length > 0 ? later : since.ends,
+    mayHaveSurvived: since.mayHaveSurvived,
     seen: renewedAt,
     mayBeSameSecond: isUnique,
     renewTime,

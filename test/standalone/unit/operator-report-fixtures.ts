@@ -38,7 +38,7 @@ export const settled: Extract<Report, { type: 'settled' }> = {
   tookMs: 20,
 };
 
-export const doubtful: Report = {
+export const doubtful: Extract<Report, { type: 'doubtful' }> = {
   type: 'doubtful',
   namespace: 'billing',
   lease: SESSION.name,

@@ -134,6 +134,8 @@ it('the operator logs container terminations and label changes, and logs a repea
       proof: { finishedAt: '2026-01-01T11:30:00.000Z' },
     },
   });
+  log({ ...doubtful, proof: { ...doubtful.proof, exitCode: 255 } });
+  expect(lines.pop()?.message).toContain('the holder still runs despite exit code 255');
   log(released);
   expect(lines.pop()).toMatchObject({
     fields: { proof: { acquireTime: '2026-01-01T11:29:00.000Z' } },

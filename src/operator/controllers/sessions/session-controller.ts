@@ -27,7 +27,7 @@ interface DeadSession extends Suspect {
   readonly session: SessionRef;
   readonly proof: Proof;
   /**
-   * Whether the operator saw the first Pod update that reported the termination. If not, the proof of death also
+   * Whether the runtime certainly saw the exit, and the operator saw its first report. If not, the proof of death also
    * requires that the session has missed a renewal.
    */
   readonly isObserved: boolean;
