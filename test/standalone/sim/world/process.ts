@@ -7,7 +7,7 @@ import type { Election } from '../../../../src/primitives/election/election.ts';
 import type { ElectionOptions, StandOptions } from '../../../../src/primitives/election/options.ts';
 import type { Leadership } from '../../../../src/primitives/election/term.ts';
 import { Hold, type Held } from '../../../../src/primitives/hold/held.ts';
-import type { HoldAll } from '../../../../src/primitives/hold/held-all.ts';
+import { HoldAll } from '../../../../src/primitives/hold/held-all.ts';
 import type { Lock } from '../../../../src/primitives/hold/lock.ts';
 import type { AcquireOptions, TryOptions } from '../../../../src/primitives/hold/options.ts';
 import { ReadWriteLock } from '../../../../src/primitives/hold/read-write-lock.ts';
@@ -168,7 +168,8 @@ export class VirtualProcess {
   async acquireAll(locks: readonly string[]): Promise<HoldAll<string>> {
     const waits = locks.map((lock) => this.waits(lock));
     try {
-      const all = (await this.locks.lockAll(locks).acquire()) as HoldAll<string>;
+      const all = await this.locks.lockAll(locks).acquire();
+      if (!(all instanceof HoldAll)) throw new TypeError('only a HoldAll can be tracked');
       for (const held of all.holds) this.#tracked(held.name, held);
       return all;
     } finally {
