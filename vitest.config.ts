@@ -8,7 +8,7 @@ import { REPORTERS } from './test/support/ledger.ts';
 
 /** These files change or depend on process-wide state, so each file runs in its own process. */
 const ISOLATED = [
-  'test/standalone/unit/{api-warnings,connection-replacement,exec-plugin,failed-work,nestjs*,proxy,redlock-signals,retained-signals,run-application}.test.ts',
+  'test/standalone/unit/{api-warnings,connection-replacement,election-warnings,exec-plugin,failed-work,nestjs*,proxy,redlock-signals,retained-signals,run-application}.test.ts',
   'test/standalone/unit/{example-controller,signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
   'test/standalone/unit/wrong-arguments.test.ts',
   'test/standalone/virtual/closed-client.test.ts',

@@ -29,5 +29,6 @@ declare global {
   function print(held: Held): Promise<void>;
   function compute(step: number): Promise<void>;
   function lead(leadership: Leadership): Promise<void>;
+  const consumer: { start(): Promise<void>; stop(): Promise<void> };
   const database: { query(sql: string, values: unknown[]): Promise<{ rowCount: number }> };
 }

@@ -11,6 +11,7 @@ import type { TaskTracker } from '../util/task-tracker.ts';
 import { Election } from '../primitives/election/election.ts';
 import {
   electionSettings,
+  warnIfMeantAsSeconds,
   type ElectionOptions,
   type ElectionSettings,
 } from '../primitives/election/options.ts';
@@ -31,6 +32,8 @@ interface ElectionsContext {
   readonly container: string | undefined;
   readonly podUid: string | undefined;
   readonly isTermWatched: boolean;
+  /** In a `TestCluster`, short durations put no load on a real API server. */
+  readonly hasVirtualTime: boolean;
 }
 
 interface CachedElection {
@@ -67,6 +70,7 @@ export class Elections {
         throw conflictingOptionsError(name, conflicting);
       known.settings = settings;
     }
+    if (!this.#context.hasVirtualTime) warnIfMeantAsSeconds(options);
     known.hasOptions ||= given.length > 0;
     return known.election;
   }

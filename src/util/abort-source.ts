@@ -1,6 +1,4 @@
-import { getEventListeners } from 'node:events';
-import { linked } from './abort.ts';
-import { unlessThrown } from './errors.ts';
+import { abortListeners, linked } from './abort.ts';
 
 /** How many signals of finished calls one source keeps in memory for their listeners. */
 export const MAX_RETAINED_SIGNALS = 1_000;
@@ -83,6 +81,5 @@ export class AbortSource {
 }
 
 function hasListener(signal: AbortSignal): boolean {
-  // Node cannot inspect the signals of jsdom.
-  return unlessThrown(() => getEventListeners(signal, 'abort').length > 0) ?? false;
+  return abortListeners(signal).length > 0;
 }

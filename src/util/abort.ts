@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
-import { asError } from './errors.ts';
+import { getEventListeners } from 'node:events';
+import { asError, unlessThrown } from './errors.ts';
 import { checkArguments, failCall, isSignal, type Signature } from './arguments.ts';
 
 const UNTIL_ABORTED: Signature = {
@@ -71,6 +72,18 @@ export function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true;
 }
 
+export function abortListeners(signal: AbortSignal): readonly object[] {
+  // Node cannot inspect the signals of jsdom.
+  return unlessThrown(() => getEventListeners(signal, 'abort')) ?? [];
+}
+
+const waitListeners = new WeakSet();
+
+/** Whether the listener belongs to {@link firstAbort} or {@link untilAborted}. It remains if the wait loses a race. */
+export function isWaitListener(listener: object): boolean {
+  return waitListeners.has(listener);
+}
+
 /** Resolves as soon as one of the signals aborts. */
 export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {
@@ -78,6 +91,7 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
       for (const signal of signals) signal.removeEventListener('abort', onAbort);
       resolve();
     };
+    waitListeners.add(onAbort);
     for (const signal of signals) signal.addEventListener('abort', onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
   });

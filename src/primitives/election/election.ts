@@ -7,6 +7,7 @@ import type { Status, StatusOptions, StatusReader } from '../../protocol/status.
 import type { Ended } from '../../util/work-result.ts';
 import { TaskTracker } from '../../util/task-tracker.ts';
 import { Campaign, type WonLease } from './campaign.ts';
+import { detectEarlyReturn } from './early-return.ts';
 import { LeaderObservation, listCandidates, observeLeader, type Leader } from './observe.ts';
 import {
   checkSuccessor,
@@ -35,6 +36,7 @@ export class Election {
   #candidate: LocalCandidate;
   #hasCampaigned = false;
   #isCampaigning = false;
+  #hasWarnedOfReturn = false;
   #term: Term | undefined;
   /**
    * Aborted campaigns that are still finishing. Such a campaign may still win the Lease, and then releases the Lease
@@ -81,8 +83,9 @@ export class Election {
   }
 
   /**
-   * Runs `work` in each term that this process wins. If `work` returns or throws during a term, the call resolves or
-   * rejects accordingly. If `signal` aborts or the client closes, the call resolves after `work` has ended.
+   * Runs `work` in each term that this process wins. If `work` returns or throws during a term, this process
+   * resigns, and the call resolves or rejects accordingly. If `signal` aborts or the client closes, the call resolves
+   * after `work` has ended.
    *
    * `work` must stop when its `signal` aborts. The next campaign waits for `work`. An error that `work` throws after
    * its signal is reported as event `teardown-failed`. If a webhook, policy or quota rejects a write, the campaign
@@ -90,8 +93,15 @@ export class Election {
    *
    * @example
    * ```ts
+   * import { untilAborted } from 'leasehold';
+   *
    * await leasehold.election('controller').run(async ({ signal }) => {
-   *   await reconcileUntil(signal);
+   *   try {
+   *     await consumer.start();
+   *     await untilAborted(signal);
+   *   } finally {
+   *     await consumer.stop();
+   *   }
    * });
    * ```
    * @throws what `work` throws while leading; LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`,
@@ -204,10 +214,14 @@ export class Election {
       const stop = (): void => void term.retire();
       signal?.addEventListener('abort', stop, { once: true });
       if (isAborted(signal)) stop();
+      const isEarlyReturn = detectEarlyReturn(term.signal);
       try {
         // The term may have ended before the work could start.
         if (term.isLeading()) await this.#lead(term, work);
-        if (term.isLeading()) return;
+        if (term.isLeading()) {
+          this.#reportReturn(isEarlyReturn());
+          return;
+        }
       } finally {
         signal?.removeEventListener('abort', stop);
         await term.resign();
@@ -218,6 +232,12 @@ export class Election {
 
   #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
     return this.#leaderTasks.run(`election ${this.name}`, () => term.run(() => work(term)));
+  }
+
+  #reportReturn(isEarly: boolean): void {
+    const type = isEarly && !this.#hasWarnedOfReturn ? 'leader-returned-early' : 'leader-returned';
+    this.#hasWarnedOfReturn ||= isEarly;
+    this.#context.deps.observe({ type, election: this.name });
   }
 
   async #acquireDespiteRejections(options: StandOptions): Promise<Term> {

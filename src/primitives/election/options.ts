@@ -164,6 +164,23 @@ export function electionTimes(options: Pick<ElectionOptions, 'ttl' | (typeof TIM
   return { ttl, leaseSeconds, leaseDuration, renewDeadline, retryPeriod };
 }
 
+/** A smaller number without a unit was probably meant as seconds, in which other libraries count. */
+const MIN_PLAUSIBLE_MS = 50;
+
+export function warnIfMeantAsSeconds(options: ElectionOptions): void {
+  const suspects = (['renewDeadline', 'retryPeriod'] as const).filter((name) => {
+    const value = options[name];
+    return typeof value === 'number' && value < MIN_PLAUSIBLE_MS;
+  });
+  if (suspects.length === 0) return;
+  const withUnit = (unit: string): string =>
+    suspects.map((name) => `${name}: '${String(options[name])}${unit}'`).join(', ');
+  warnOnce(
+    'an election renews many times a second, because numbers are milliseconds',
+    () => `: for seconds, write { ${withUnit('s')} }, and otherwise { ${withUnit('ms')} }`,
+  );
+}
+
 function policyOf(options: ElectionOptions, leaseDuration: number) {
   const { priority, preemptAfter, standFor, health, healthTimeout } = options;
   if (

@@ -5,4 +5,11 @@ import type { Approval } from './approval.ts';
 export const APPROVED_SINCE: Release = 'ac67dd7e1b8c';
 
 /** Each way in which the checkout behaves differently from that release. */
-export const APPROVED: readonly Approval[] = [];
+export const APPROVED: readonly Approval[] = [
+  {
+    kind: 'addition',
+    change: 'A callback of election.run that returns while leading emits an event.',
+    programs: /./,
+    facts: / emits leader-returned(-early)? rises$/,
+  },
+];

@@ -92,6 +92,16 @@ describe('the sidecar endpoint /leader', () => {
     expect(b.now).toBe(from);
   });
 
+  test('reports no return of its callback when it resigns', async () => {
+    await a.request('GET /leader/x');
+    await cluster.advance('1m');
+    const types = a.process.events.map(({ type }) => type);
+    expect(types.filter((type) => type !== 'leader-changed')).toEqual([
+      'leading',
+      'leadership-released',
+    ]);
+  });
+
   test('is exempt from the limit on requests only while it responds without a wait', async () => {
     const isExempt = (path: string): boolean =>
       a.sidecar.isFromHolder(readRequest('GET', path, ''));
