@@ -96,7 +96,7 @@ export class StopMonitor {
 }
 
 /** Whether the error, or one of its causes, only says that an operation was aborted. */
-function isAbort(error: unknown, reason: unknown, depth = 0): boolean {
+export function isAbort(error: unknown, reason: unknown, depth = 0): boolean {
   if (error === reason) return true;
   if (typeof error !== 'object' || error === null || depth === MAX_CAUSES) return false;
   // The work's own calls of the client, such as `publish()`, fail with these codes when its hold ends.

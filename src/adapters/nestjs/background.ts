@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Logger, type OnApplicationShutdown } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import {
@@ -13,15 +14,26 @@ import {
   Declarations,
   observeInstances,
   type JobMethod,
+  type LeaderMethod,
   type BackgroundTask,
 } from './declarations.ts';
+import { isLeading, LeaderRunner } from './leader-runner.ts';
 
 const RETRY_MS = 30_000;
 
-/** One leadership term of this process, and the `@LeaderOnly` calls that are still running in that term. */
+/** One leadership term of this process, and the calls of decorated methods that are still running in that term. */
 interface Term {
   readonly leadership: Leadership;
   readonly calls: Set<Promise<unknown>>;
+  /** Runs a task as part of the election's callback, where `election.resign()` does not wait for its own caller. */
+  readonly inContext: <T>(task: () => T) => T;
+}
+
+interface BackgroundOptions {
+  /** Whether this process runs jobs and elections. */
+  readonly isOn: boolean;
+  /** How long the application waits for jobs and leaders on shutdown. */
+  readonly stopTimeoutMs: number | undefined;
 }
 
 /**
@@ -33,23 +45,33 @@ interface Term {
 export class Background implements OnApplicationShutdown {
   readonly leasehold: Leasehold;
   readonly #modules: ModulesContainer;
+  readonly #isOn: boolean;
   readonly #stopTimeoutMs: number | undefined;
   readonly #logger = new Logger('Leasehold');
   readonly #stop = new AbortController();
   readonly #running = new Map<string, Promise<void>>();
   readonly #terms = new Map<string, Term>();
+  readonly #runners: LeaderRunner[] = [];
   readonly #warnedJobs = new Set<string>();
+  #hasStarted = false;
+  #hasWarnedBeforeStart = false;
   #nextTerm: PromiseWithResolvers<void> = Promise.withResolvers();
 
-  /** @param stopTimeoutMs - how long the application waits for jobs and leaders on shutdown */
-  constructor(leasehold: Leasehold, modules: ModulesContainer, stopTimeoutMs: number | undefined) {
+  constructor(
+    leasehold: Leasehold,
+    modules: ModulesContainer,
+    { isOn, stopTimeoutMs }: BackgroundOptions,
+  ) {
     this.leasehold = leasehold;
     this.#modules = modules;
+    this.#isOn = isOn;
     this.#stopTimeoutMs = stopTimeoutMs;
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` if a decorator has invalid options */
   start(): void {
+    if (!this.#isOn) return;
+    this.#hasStarted = true;
     const declarations = new Declarations(this.#modules);
     this.#startAll(declarations.all());
     // Nest has no hook for lazily loaded modules, so check each new instance for jobs and elections to start.
@@ -84,12 +106,17 @@ export class Background implements OnApplicationShutdown {
   }
 
   /** Runs `work` if this process is the leader. Leadership is not handed over until `work` has finished. */
-  async whileLeading(election: string, work: () => Promise<unknown>): Promise<void> {
+  async runIfLeading(
+    election: string,
+    method: string,
+    work: () => Promise<unknown>,
+  ): Promise<void> {
     const term = this.#activeTerm(election);
     if (!term) {
       // The end of a term stops a job, and also skips this part of its work.
       for (const { run } of enclosingCalls()) run?.markInterruptible();
       this.#warnIfInJob(election);
+      this.#warnIfBeforeStart(election, method);
       return;
     }
     const { leadership } = term;
@@ -108,7 +135,15 @@ export class Background implements OnApplicationShutdown {
 
   #activeTerm(election: string): Term | undefined {
     const term = this.#terms.get(election);
-    return term?.leadership.valid && !term.leadership.signal.aborted ? term : undefined;
+    return term && isLeading(term.leadership) ? term : undefined;
+  }
+
+  #warnIfBeforeStart(election: string, method: string): void {
+    if (!this.#isOn || this.#hasStarted || this.#hasWarnedBeforeStart) return;
+    this.#hasWarnedBeforeStart = true;
+    this.#logger.warn(
+      `the call of ${method} was skipped, because elections start only after all providers: to run it whenever this process becomes the leader, replace @LeaderOnly by @WhileLeading('${election}'), and remove the call`,
+    );
   }
 
   /** Only warns, because the skipped call may be an optional part of the job. */
@@ -128,7 +163,15 @@ export class Background implements OnApplicationShutdown {
       this.leasehold.election(one.name, one.options);
       return this.#electionTask(one.name);
     });
+    for (const one of declarations) if (one.kind === 'leader') this.#addRunner(one);
     for (const [label, task] of tasks) this.#runWithRestart(label, task);
+  }
+
+  #addRunner(method: LeaderMethod): void {
+    const runner = new LeaderRunner(method, this.leasehold.clock, this.#logger);
+    this.#runners.push(runner);
+    const term = this.#activeTerm(runner.election);
+    if (term) startInTerm(runner, term);
   }
 
   #jobTask({ name, options, instance, key, elections }: JobMethod): [string, Task] {
@@ -168,10 +211,15 @@ export class Background implements OnApplicationShutdown {
   #electionTask(name: string): [string, Task] {
     const election = this.leasehold.election(name);
     const lead = async (leadership: Leadership): Promise<void> => {
-      const term = { leadership, calls: new Set<Promise<unknown>>() };
+      const term = {
+        leadership,
+        calls: new Set<Promise<unknown>>(),
+        inContext: AsyncLocalStorage.snapshot(),
+      };
       this.#terms.set(name, term);
       this.#nextTerm.resolve();
       this.#nextTerm = Promise.withResolvers();
+      for (const runner of this.#runners) if (runner.election === name) startInTerm(runner, term);
       await aborted(leadership.signal);
       await Promise.allSettled(term.calls);
     };
@@ -204,6 +252,11 @@ export class Background implements OnApplicationShutdown {
 }
 
 type Task = (signal: AbortSignal) => Promise<void>;
+
+function startInTerm(runner: LeaderRunner, { leadership, calls, inContext }: Term): void {
+  // Start in a microtask, because Nest is still injecting the properties of a lazily loaded provider.
+  calls.add(inContext(() => Promise.resolve().then(() => runner.run(leadership))));
+}
 
 /** Resolves when the signal aborts, or after `timeoutMs`. */
 async function aborted(signal: AbortSignal, timeoutMs?: number): Promise<void> {

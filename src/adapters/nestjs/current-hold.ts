@@ -74,11 +74,11 @@ function isLiveRun(hold: Hold): hold is LiveRun {
 }
 
 /** Returns a view of `hold` that has the signal of `scope`, and is valid only with the holds of `outer`. */
-export function scopedHold(
-  hold: Hold,
+export function scopedHold<Given extends Hold>(
+  hold: Given,
   scope: WorkScope,
   outer: readonly DecoratedCall[] = [],
-): Hold {
+): Given {
   // A proxy keeps the other members live, such as `validFor`.
   return new Proxy(hold, {
     get(_, key): unknown {
@@ -92,8 +92,8 @@ export function scopedHold(
 
 /**
  * Returns the lock, leadership or job run that protects the current method. The method must be decorated with
- * `@Locked`, `@LeaderOnly` or `@Scheduled`. With stacked decorators or nested calls, `name` and `fence` are those of
- * the innermost hold, and `signal` and `valid` cover all holds.
+ * `@Locked`, `@LeaderOnly`, `@WhileLeading` or `@Scheduled`. With stacked decorators or nested calls, `name` and
+ * `fence` are those of the innermost hold, and `signal` and `valid` cover all holds.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` outside of such a method
  */
@@ -102,6 +102,6 @@ export function currentHold(): Hold {
   if (hold) return hold;
   throw new LeaseholdError(
     'INVALID_ARGUMENT',
-    'currentHold() works only inside of a method with @Locked, @LeaderOnly or @Scheduled',
+    'currentHold() works only inside of a method with @Locked, @LeaderOnly, @WhileLeading or @Scheduled',
   );
 }

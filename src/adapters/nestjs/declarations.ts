@@ -14,8 +14,12 @@ interface ElectionDeclaration {
   readonly options: ElectionOptions | undefined;
 }
 
+interface LeaderDeclaration extends Omit<ElectionDeclaration, 'kind'> {
+  readonly kind: 'leader';
+}
+
 /** The job or election that a decorated method needs while the application runs. */
-type Declaration = JobDeclaration | ElectionDeclaration;
+type Declaration = JobDeclaration | ElectionDeclaration | LeaderDeclaration;
 
 /** A method with `@Scheduled`. The job calls `instance[key]` each time it is due. */
 export interface JobMethod extends JobDeclaration {
@@ -25,8 +29,14 @@ export interface JobMethod extends JobDeclaration {
   readonly elections: readonly string[];
 }
 
+/** A method with `@WhileLeading`, which runs in each term of the election `name`. */
+export interface LeaderMethod extends LeaderDeclaration {
+  readonly instance: object;
+  readonly key: string | symbol;
+}
+
 /** A job or election to run in the background. */
-export type BackgroundTask = JobMethod | ElectionDeclaration;
+export type BackgroundTask = JobMethod | LeaderMethod | ElectionDeclaration;
 
 type ModuleOf<Container> = Container extends Map<string, infer Module> ? Module : never;
 type Wrapper =
@@ -77,6 +87,7 @@ export function observeInstances(
 export class Declarations {
   readonly #modules: ModulesContainer;
   readonly #jobs = new Map<string, JobMethod>();
+  readonly #leaders: LeaderMethod[] = [];
   readonly #prototypes = new WeakSet();
 
   constructor(modules: ModulesContainer) {
@@ -86,7 +97,8 @@ export class Declarations {
   /**
    * Returns the jobs and elections of all providers, controllers, guards and so on.
    *
-   * @throws LeaseholdError `INVALID_ARGUMENT` if two jobs have the same name, or a job's provider is not a singleton
+   * @throws LeaseholdError `INVALID_ARGUMENT` if two jobs have the same name, or the provider of a method that the
+   *   module calls is not a singleton
    */
   all(): readonly BackgroundTask[] {
     const all = this.#wrappers().flatMap((wrapper) => {
@@ -95,7 +107,7 @@ export class Declarations {
       return [...this.#collect(wrapper.name, prototype, instance)];
     });
     // Several modules can provide the same class, so keep only one copy of each job.
-    return all.filter((one) => one.kind === 'election' || this.#jobs.get(one.name) === one);
+    return all.filter((one) => one.kind !== 'job' || this.#jobs.get(one.name) === one);
   }
 
   /**
@@ -135,11 +147,14 @@ export class Declarations {
         yield declaration;
         continue;
       }
+      const where = `${String(className)}.${String(key)}`;
+      if (declaration.kind === 'leader') {
+        yield* this.#newLeaderMethod(declaration, instance, key, where);
+        continue;
+      }
       const { name } = declaration;
-      const invalidJob = (why: string): LeaseholdError => {
-        const where = `${String(className)}.${String(key)}`;
-        return new LeaseholdError('INVALID_ARGUMENT', `@Scheduled('${name}') of ${where}: ${why}`);
-      };
+      const invalidJob = (why: string): LeaseholdError =>
+        new LeaseholdError('INVALID_ARGUMENT', `@Scheduled('${name}') of ${where}: ${why}`);
       if (!instance)
         throw invalidJob(
           'a request-scoped or transient provider has no single instance to run the job on; use the default scope',
@@ -156,6 +171,29 @@ export class Declarations {
       this.#jobs.set(name, job);
       yield job;
     }
+  }
+
+  /** Yields nothing for a known instance, which `useExisting` provides under several tokens. */
+  *#newLeaderMethod(
+    declaration: LeaderDeclaration,
+    instance: object | undefined,
+    key: string | symbol,
+    where: string,
+  ): Generator<LeaderMethod> {
+    const { name } = declaration;
+    if (!instance) {
+      throw new LeaseholdError(
+        'INVALID_ARGUMENT',
+        `@WhileLeading('${name}') of ${where}: a request-scoped or transient provider has no single instance to call the method on; use the default scope`,
+      );
+    }
+    if (
+      this.#leaders.some((one) => one.instance === instance && one.key === key && one.name === name)
+    )
+      return;
+    const method = { ...declaration, instance, key };
+    this.#leaders.push(method);
+    yield method;
   }
 }
 

@@ -3,6 +3,7 @@ import {
   LeaseholdError,
   type AcquireOptions,
   type ElectionOptions,
+  type Leadership,
   type LockOptions,
   type OnceOptions,
   type ScheduledRun,
@@ -69,9 +70,33 @@ export function LeaderOnly(
 ): MethodDecoratorOf<[], void> {
   return (target, key, descriptor) => {
     wrapMethod(target, key, descriptor, async (background, _, call) => {
-      await background.whileLeading(election, call);
+      await background.runIfLeading(election, qualifiedName(target, key), call);
     });
     addDeclaration(target, key, { kind: 'election', name: election, options });
+  };
+}
+
+/**
+ * Calls the method in each term in which this process leads the election. Start the work, await `untilAborted(signal)`,
+ * and stop the work in `finally`. A handover waits for the method. So does the shutdown, for up to `stopTimeout`.
+ *
+ * If the method returns early, the process keeps leading, and warns once. If it throws, the signal of that call aborts,
+ * the error is logged, and the method is called again with a backoff from 1 s to 30 s.
+ *
+ * @param election - the name of the election, which methods with {@link LeaderOnly} can share
+ * @param options - see {@link Leasehold.election}; set them on only one method per election
+ */
+export function WhileLeading(
+  election: string,
+  options?: ElectionOptions,
+): <Method extends (leadership: Leadership) => unknown>(
+  target: object,
+  key: string | symbol,
+  descriptor: TypedPropertyDescriptor<Method>,
+) => void {
+  return (target, key, descriptor) => {
+    checkIsMethod(target, key, descriptor);
+    addDeclaration(target, key, { kind: 'leader', name: election, options });
   };
 }
 
@@ -110,6 +135,14 @@ function qualifiedName(target: object, key: string | symbol): string {
   return `${target.constructor.name}.${String(key)}`;
 }
 
+function checkIsMethod(target: object, key: string | symbol, descriptor: PropertyDescriptor): void {
+  if (descriptor.value && typeof target !== 'function') return;
+  throw new LeaseholdError(
+    'INVALID_ARGUMENT',
+    `${qualifiedName(target, key)} cannot be decorated: it is not a method of an object`,
+  );
+}
+
 /** Replaces a method with a wrapper that runs `around`. The wrapper keeps the method's name and metadata. */
 function wrapMethod(
   target: object,
@@ -117,13 +150,8 @@ function wrapMethod(
   descriptor: PropertyDescriptor,
   around: Interceptor,
 ): void {
-  const method = descriptor.value as ((...args: unknown[]) => Promise<unknown>) | undefined;
-  if (!method || typeof target === 'function') {
-    throw new LeaseholdError(
-      'INVALID_ARGUMENT',
-      `${qualifiedName(target, key)} cannot be decorated: it is not a method of an object`,
-    );
-  }
+  checkIsMethod(target, key, descriptor);
+  const method = descriptor.value as (...args: unknown[]) => Promise<unknown>;
   Inject(Background)(target, BACKGROUND);
   const wrapper = async function (
     this: { readonly [BACKGROUND]?: Background },

@@ -28,8 +28,8 @@ export interface LeaseholdModuleOptions extends ConnectOptions {
   /** Whether all modules can inject the client without importing `LeaseholdModule`. The default is `false`. */
   readonly isGlobal?: boolean;
   /**
-   * Whether this process runs `@Scheduled` and `@LeaderOnly` methods. If `false`, this process runs no jobs and never
-   * becomes the leader, but `@Locked` still works. The default is `true`.
+   * Whether this process runs `@Scheduled`, `@LeaderOnly` and `@WhileLeading` methods. If `false`, this process runs no
+   * jobs and never becomes the leader, but `@Locked` still works. The default is `true`.
    */
   readonly background?: boolean;
   /**
@@ -155,12 +155,13 @@ async function runBackground(
       `background of LeaseholdModule is ${JSON.stringify(isOn)}: give true or false`,
     );
   }
-  const background = new Background(leasehold, modules, limitOf(stopTimeout, 'stopTimeout'));
+  const background = new Background(leasehold, modules, {
+    isOn,
+    stopTimeoutMs: limitOf(stopTimeout, 'stopTimeout'),
+  });
   orderHooks(modules, LeaseholdModule);
   tasks.push({
-    start: () => {
-      if (isOn) background.start();
-    },
+    start: () => background.start(),
     stop: () => background.stop(),
   });
   return bindMethods(background);

@@ -1,0 +1,80 @@
+import type { Logger } from '@nestjs/common';
+import type { Leadership } from '../../index.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
+import { pause, type Clock } from '../../util/clock.ts';
+import { unlessThrown } from '../../util/errors.ts';
+import { isAbort } from '../../util/stop-monitor.ts';
+import { WorkScope } from '../../util/work-scope.ts';
+import { runWithHold, scopedHold } from './current-hold.ts';
+import type { LeaderMethod } from './declarations.ts';
+
+/** Only the leader retries, so the delays need no jitter. */
+const BACKOFF = { initialMs: 1_000, maxMs: 30_000 };
+
+export function isLeading(leadership: Leadership): boolean {
+  return leadership.valid && !leadership.signal.aborted;
+}
+
+/** Calls one `@WhileLeading` method, and retries it if it throws. */
+export class LeaderRunner {
+  readonly election: string;
+  readonly #method: LeaderMethod;
+  readonly #label: string;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  #hasWarned = false;
+
+  constructor(method: LeaderMethod, clock: Clock, logger: Logger) {
+    const { name, instance, key } = method;
+    this.election = name;
+    this.#method = method;
+    this.#label = `@WhileLeading('${name}') of ${instance.constructor.name}.${String(key)}`;
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** Resolves when the method has ended for the last time in this term. */
+  async run(leadership: Leadership): Promise<void> {
+    const backoff = new ExponentialBackoff(BACKOFF);
+    while (isLeading(leadership)) {
+      const startedAt = this.#clock.now();
+      try {
+        await this.#call(leadership);
+        if (isLeading(leadership)) this.#warnOfReturn();
+        return;
+      } catch (error) {
+        if (!isLeading(leadership)) {
+          if (!unlessThrown(() => isAbort(error, leadership.signal.reason)))
+            this.#logFailure('after its signal aborted, so its work may still be running', error);
+          return;
+        }
+        if (this.#clock.now() - startedAt > BACKOFF.maxMs) backoff.reset();
+        const delayMs = backoff.next();
+        this.#logFailure(`and is called again in ${String(delayMs / 1_000)} s`, error);
+        await pause(this.#clock, delayMs, leadership.signal);
+      }
+    }
+  }
+
+  /** Each call has its own scope, so that its error aborts neither the term nor other calls. */
+  #call(leadership: Leadership): Promise<unknown> {
+    const { instance, key } = this.#method;
+    const method = Reflect.get(instance, key) as (leadership: Leadership) => unknown;
+    const scope = new WorkScope(leadership, [leadership]);
+    const hold = scopedHold(leadership, scope);
+    return scope.run(() => runWithHold(hold, [], () => method.call(instance, hold)));
+  }
+
+  #warnOfReturn(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#logger.warn(
+      `${this.#label} has returned while this process still leads, so a handover does not wait for its work: start the work, await untilAborted(signal), and stop the work in finally`,
+    );
+  }
+
+  #logFailure(detail: string, error: unknown): void {
+    this.#logger.error(`${this.#label} has failed ${detail}`);
+    this.#logger.error(error);
+  }
+}
