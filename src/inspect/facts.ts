@@ -25,6 +25,7 @@ import {
   renewedAtServer,
   abandonedAttempts,
 } from '../protocol/session-lease.ts';
+import { isPlausibleHolderIdentity } from '../protocol/settle.ts';
 import { PARTY_PREFIX, describeState, isState, parseState } from '../protocol/state.ts';
 import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
@@ -47,6 +48,8 @@ export interface LockFacts extends LeaseIdentity, Omit<LockRecord, 'lease' | 've
   readonly kind: 'lock';
   /** When the lock was last granted, by the clock of the process that wrote the grant. */
   readonly grantedAt: number | undefined;
+  /** The `holderIdentity`, if somebody else has overwritten it. Empty if it was cleared. */
+  readonly editedHolder?: string;
   /** Set if the lock is in the memory of a lock server and has no Lease. */
   readonly served?: ServerLockTotals;
 }
@@ -133,7 +136,16 @@ function describeNonElection(lease: Lease): string | undefined {
 function lockFacts(lease: Lease, identified: LeaseIdentity): LockFacts {
   // Drop the full Lease from the record to save memory.
   const { lease: _, version: _version, ...record } = parseRecord(lease);
-  return { kind: 'lock', ...record, ...identified, grantedAt: parseTime(lease.spec?.acquireTime) };
+  const shown = lease.spec?.holderIdentity ?? '';
+  const isEdited =
+    record.unreadableHolders.length === 0 && !isPlausibleHolderIdentity(shown, record.holders);
+  return {
+    kind: 'lock',
+    ...record,
+    ...identified,
+    grantedAt: parseTime(lease.spec?.acquireTime),
+    ...(isEdited && { editedHolder: shown }),
+  };
 }
 
 function scheduleFacts(lease: Lease, identified: LeaseIdentity): ScheduleFacts {

@@ -169,6 +169,17 @@ export function holderIdentityOf(holders: readonly Entry[]): string {
   return holders.length === 1 ? first.session : `${first.session} +${String(holders.length - 1)}`;
 }
 
+/** Whether leasehold can have left this `holderIdentity` in a lock with these holders. */
+export function isPlausibleHolderIdentity(identity: string, holders: readonly Entry[]): boolean {
+  if (identity === '') return holders.length === 0;
+  const named = identity.replace(/ \+\d+$/, '');
+  if (holders.some(({ session }) => session === named)) return true;
+  // A release by patch leaves the field unchanged, so it may name the session of a former holder until the next grant.
+  return (
+    holders.every(({ mode }) => mode !== 'exclusive') && /^[a-z0-9-]+-[0-9a-f]{8}$/.test(named)
+  );
+}
+
 export function lockSpec(session: string, now: string): Record<string, string | number> {
   return {
     holderIdentity: session,

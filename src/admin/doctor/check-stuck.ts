@@ -23,6 +23,7 @@ const OF_OTHER_CHECKS: readonly Kind[] = [
  */
 const WARNING_CHECKS: Partial<Record<Kind, string>> = {
   'barrier-broken': 'barrier',
+  'holder-edited': 'holder-identity',
   'taken-over': 'takeover',
   'state-locked': 'terraform',
 };
@@ -52,8 +53,11 @@ function findingsOf(facts: Facts, diagnosis: Diagnosis): Finding[] {
   const problems = diagnosis
     .of(facts)
     .filter((problem) => needsAttention(problem) && !isOfOtherCheck(problem, facts));
-  // The further problems of a lock mostly follow from its first one.
-  return problems.slice(0, facts.kind === 'lock' ? 1 : undefined).map((problem) => {
+  // The further problems that block a lock mostly follow from its first one.
+  const reported = problems.filter(
+    ({ kind }, index) => facts.kind !== 'lock' || index === 0 || kind in WARNING_CHECKS,
+  );
+  return reported.map((problem) => {
     const check = WARNING_CHECKS[problem.kind];
     return check === undefined
       ? findingOf('stuck', problem, snapshot.at, stuckData(problem, facts, snapshot))

@@ -16,6 +16,7 @@ results. It checks
   the permissions for each feature, with the RBAC rule to add if one is missing
   the API server's latency, and how long an outage the TTL tolerates
   overdue sessions, stuck locks and deadlocks, with commands to repair them
+  locks whose holderIdentity was overwritten
   broken barriers, recent takeovers of elections, and old locks of Terraform
   whether the lock servers are reachable, and have enough replicas
   whether the guard protects this namespace, and whether an operator runs

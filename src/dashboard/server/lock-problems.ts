@@ -20,6 +20,7 @@ const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
   'session-missing': 'deserted',
   'holder-newer': 'deserted',
   'holder-unreadable': 'blocked',
+  'holder-edited': 'edited',
   'waiter-unreadable': 'damaged',
   'waiter-ended': 'not taken',
   unexplained: 'not taken',

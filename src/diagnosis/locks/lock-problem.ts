@@ -6,6 +6,7 @@ export type LockProblemKind =
   | `session-${Exclude<Liveness, 'live'>}`
   | 'holder-unreadable'
   | 'holder-newer'
+  | 'holder-edited'
   | 'waiter-unreadable'
   | 'waiter-ended'
   | 'lock-paused'

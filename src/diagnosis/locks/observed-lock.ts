@@ -45,6 +45,8 @@ export interface ObservedLock extends Pick<
   readonly pods?: PodLockState | undefined;
   /** The live process that the first unreadable holder probably belongs to. */
   readonly probableHolder: ProcessRef | undefined;
+  /** The `holderIdentity`, if somebody else has overwritten it. Empty if it was cleared. */
+  readonly editedHolder?: string;
   /** Since when the lock has had the same holders, and waiters if it has any. */
   readonly movedAt: number | undefined;
 }

@@ -4,7 +4,13 @@ import { holderProblem } from './holder-problems.ts';
 import type { LockProblem } from './lock-problem.ts';
 import { mayBeAlive, type ObservedLock } from './observed-lock.ts';
 import { queueProblem } from './queue-problems.ts';
-import { leftBehind, terminating, unreadableHolder, unreadableWaiter } from './record-problems.ts';
+import {
+  editedHolder,
+  leftBehind,
+  terminating,
+  unreadableHolder,
+  unreadableWaiter,
+} from './record-problems.ts';
 import { maxStallMs } from './stall.ts';
 
 /**
@@ -20,7 +26,7 @@ export function diagnoseLock(lock: ObservedLock, now: number): LockProblem[] {
   const blocking = ofHolders.length > 0 ? ofHolders : [queueProblem(lock, now)];
   const isStalled =
     lock.queue.some(mayBeAlive) && now - (lock.movedAt ?? now) > maxStallMs(lock, podOfEntry);
-  return [...blocking, unreadableWaiter(lock), leftBehind(lock, now)]
+  return [...blocking, unreadableWaiter(lock), leftBehind(lock, now), editedHolder(lock)]
     .filter((problem) => problem !== undefined)
     .map((problem): LockProblem =>
       isStalled && problem.severity === 'info' ? { ...problem, severity: 'warning' } : problem,

@@ -1,6 +1,7 @@
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { processName, stopProcess } from '../remedies.ts';
-import { removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
-import type { ObservedLock } from './observed-lock.ts';
+import { releaseCommand, removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
+import { ownerName, type ObservedLock } from './observed-lock.ts';
 import { REACTION_MS } from './stall.ts';
 
 export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
@@ -22,6 +23,32 @@ export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
           removeHolder('after the holder has exited, remove its annotation', lock, attempt),
         ]
       : [removeHolder('find out who wrote the annotation, and then remove it', lock, attempt)],
+  };
+}
+
+/** The annotations decide who holds a lock, so the edit blocks nothing. But its author may believe that it has the lock. */
+export function editedHolder(lock: ObservedLock): LockProblem | undefined {
+  if (lock.editedHolder === undefined) return undefined;
+  const [holder] = lock.holders;
+  const edit =
+    lock.editedHolder === '' ? 'cleared' : `overwritten with ${JSON.stringify(lock.editedHolder)}`;
+  const actual = holder ? `${ownerName(holder, lock)} still holds the lock` : 'the lock is free';
+  const correction = 'the next grant corrects the field';
+  return {
+    kind: 'holder-edited',
+    severity: 'warning',
+    cause: `the holderIdentity of lock ${lock.name} was ${edit}, so kubectl shows the wrong holder: ${actual}`,
+    remedy: [
+      {
+        text: 'if another library uses this Lease, give the lock another name, because the two do not exclude each other',
+      },
+      holder && !podOfEntry(holder)
+        ? {
+            text: `${correction}. To free the lock, ask its holder`,
+            command: releaseCommand(lock, '--ask'),
+          }
+        : { text: correction },
+    ],
   };
 }
 

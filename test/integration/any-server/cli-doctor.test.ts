@@ -5,7 +5,7 @@ import { useFixture } from '../../support/fixture.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
-import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
+import { client, leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 /**
@@ -53,6 +53,17 @@ test('doctor reports no errors on a healthy cluster, and leaves no Leases behind
   expect(longest).toBeLessThanOrEqual(80);
   expect(await leaseNames(cluster, namespace)).toEqual([]);
   await cluster.deleteNamespace(namespace);
+});
+
+test('doctor and describe warn about an overwritten holderIdentity, and exit with 0', async () => {
+  const { cluster, namespace } = fixture();
+  await using leasehold = (await client(cluster, namespace, { identity: 'new' })).leasehold;
+  await using held = await leasehold.lock('x').acquire();
+  await cluster.expect('PATCH', leasePath(namespace, 'x'), { spec: { holderIdentity: 'old' } });
+  expect(found('holder-identity', await findings(0))).toMatchObject({ level: 'warning' });
+  const { code, output } = await fixture().run('describe', 'x');
+  expect(output.replaceAll(/\s+/g, ' ')).toMatch(/overwritten with "old".* new still holds/);
+  expect([code, held.valid]).toEqual([0, true]);
 });
 
 test('doctor reports broken Leases and suggests commands that repair them', async () => {

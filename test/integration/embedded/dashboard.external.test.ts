@@ -118,13 +118,14 @@ async function writeLock(name: string, annotations: Readonly<Record<string, stri
     const [role = '', process = ''] = key.split('.');
     return [`${role}.leasehold.dev/0a${process}-1`, entry];
   });
+  const [, holder = ''] = entries.find(([key]) => key?.startsWith('holder.')) ?? [];
   await send('POST', LEASES, {
     metadata: {
       name,
       labels: { 'leasehold.dev/role': 'lock' },
       annotations: Object.fromEntries(entries) as Record<string, string>,
     },
-    spec: {},
+    spec: { holderIdentity: /session=(\S+)/.exec(holder)?.[1] ?? '' },
   });
 }
 

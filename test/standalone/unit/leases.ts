@@ -2,6 +2,8 @@ import { description } from '../../../src/admin/output/description.ts';
 import { listing } from '../../../src/admin/output/listing.ts';
 import { formatEntry, parseEntry, type Entry } from '../../../src/protocol/entry.ts';
 import { microTime, type Lease } from '../../../src/protocol/lease.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+import { holderIdentityOf } from '../../../src/protocol/settle.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { factsOf, type Facts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
@@ -76,7 +78,9 @@ export function lock(
       text,
     ]),
   );
-  return lease(name, { labels: { 'leasehold.dev/role': 'lock' }, annotations }, spec);
+  const metadata = { labels: { 'leasehold.dev/role': 'lock' }, annotations };
+  const holderIdentity = holderIdentityOf(parseRecord(lease(name, metadata)).holders);
+  return lease(name, metadata, { holderIdentity, ...spec });
 }
 
 /** The plan of a job that runs every ten minutes. */

@@ -93,6 +93,7 @@ const CASES: Record<Kind, readonly Lease[]> = {
   ],
   'session-missing': [lock('x', holder())],
   'holder-unreadable': [lock('x', { 'holder/1-1': 'garbled' })],
+  'holder-edited': [lock('x', holder(), { holderIdentity: 'old-replica' }), A],
   'holder-newer': [waited({ v: 2 }), B],
   'waiter-unreadable': [lock('x', { ...holder(), 'queue/2-1': 'garbled' }), A],
   'waiter-ended': [lock('x', { ...waiter('gone-1'), ...waiter('b-1', {}, 2) }), B],
@@ -183,5 +184,20 @@ it('doctor still reports that no lock is stuck beside a broken barrier', () => {
   expect(checkStuck(snapshot)).toMatchObject([
     { check: 'stuck', level: 'good' },
     { check: 'barrier', level: 'warning', data: { name: 'x' } },
+  ]);
+});
+
+it.each([
+  ['a live holder', [A], 'good'],
+  ['an overdue holder', [session('a-1', 300)], 'warning'],
+])('doctor reports an edited holderIdentity separately from %s', (_, sessions, level) => {
+  const edited = lock(
+    'x',
+    { ...holder(), ...(level !== 'good' && waiter()) },
+    { holderIdentity: '' },
+  );
+  expect(checkStuck(snapshotOf(edited, B, ...sessions))).toMatchObject([
+    { check: 'stuck', level },
+    { check: 'holder-identity', level: 'warning' },
   ]);
 });

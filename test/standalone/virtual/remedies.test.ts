@@ -106,6 +106,38 @@ describe.each<[string, HoldSpec | undefined, () => unknown]>([
   });
 });
 
+describe('the holderIdentity of a lock', () => {
+  function overwrite(holderIdentity: string | null): void {
+    const { uid } = peek(world, 'x').metadata;
+    world.store.patch('x', { metadata: { uid: must(uid) }, spec: { holderIdentity } });
+  }
+
+  it.each(['old-replica', 'old-1f9a3c21', '', null])(
+    'is reported if it is set to %j, until the remedy passes the lock on',
+    async (identity) => {
+      const held = await contend();
+      overwrite(identity);
+      await world.time.advance(5_000);
+      expect(held.valid).toBe(true);
+      held.releaseRequested.addEventListener('abort', () => void held.release());
+      await expectCure(problem('holder-edited').remedy);
+    },
+  );
+
+  it('is not reported if a shared release has left it outdated', async () => {
+    const share = (process: VirtualProcess) =>
+      world.time.settled(process.acquire('x', {}, { mode: 'shared' }));
+    const [a, b] = [await share(world.a), await share(world.b)];
+    await world.time.advance(20_000);
+    const shown = peek(world, 'x').spec?.holderIdentity;
+    await world.time.settled((shown?.startsWith('a-') ? a : b).release());
+    expect(peek(world, 'x').spec?.holderIdentity).toBe(shown);
+    expect(problemsOf()).toEqual([]);
+    overwrite('old-replica');
+    expect(problem('holder-edited').cause).toContain('"old-replica"');
+  });
+});
+
 describe('a long hold', () => {
   async function heldLong() {
     const held = await contend();

@@ -20,6 +20,8 @@ import type { Report, StuckBehind } from '../../events/report.ts';
 const MAX_HOLDERS = 10;
 const MAX_WAITERS = 3;
 
+const NOT_BLOCKING: readonly LockProblem['kind'][] = ['waiter-unreadable', 'holder-edited'];
+
 const BEHIND: Readonly<Record<Liveness, StuckBehind>> = {
   live: 'alive',
   silent: 'alive',
@@ -67,7 +69,7 @@ export async function readStuckCause(
     queue: known.queue.map(orLive),
     movedAt: now - standsMs,
   };
-  const problem = diagnoseLock(observed, now).find(({ kind }) => kind !== 'waiter-unreadable');
+  const problem = diagnoseLock(observed, now).find(({ kind }) => !NOT_BLOCKING.includes(kind));
   if (!problem) return undefined;
   return {
     behind: behindOf(observed),
