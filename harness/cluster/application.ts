@@ -13,6 +13,11 @@ export function applicationRules(): readonly PolicyRule[] {
   return manifestsIn('docs/guides/getting-started.md').flatMap(({ rules }) => rules ?? []);
 }
 
+/** The RBAC rules for only the election `controller`, read from `docs/operations/permissions.md`. */
+export function electionRules(): readonly PolicyRule[] {
+  return manifestsIn('docs/operations/permissions.md').flatMap(({ rules }) => rules ?? []);
+}
+
 /** The rules of a ClusterRole that the chart creates. */
 export function rulesOfRole(name: string): readonly PolicyRule[] {
   return find(manifestsOf('deploy/rbac-roles.yaml'), 'ClusterRole', name).rules ?? [];

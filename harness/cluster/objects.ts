@@ -10,6 +10,7 @@ export interface PolicyRule {
   readonly apiGroups: readonly string[];
   readonly resources: readonly string[];
   readonly verbs: readonly string[];
+  readonly resourceNames?: readonly string[];
 }
 
 const rbacGroup = 'rbac.authorization.k8s.io';
@@ -54,6 +55,7 @@ async function isAllowed(
           resource,
           subresource,
           verb: rule.verbs[0],
+          name: rule.resourceNames?.[0],
         },
       },
     },

@@ -1,5 +1,5 @@
 import { LeaseholdError } from '../util/errors.ts';
-import { leases, reviewAccess, ruleText } from '../kube/access-review.ts';
+import { leases, reviewAccess, ruleText, userName } from '../kube/access-review.ts';
 import type { Outcome } from '../kube/outcome.ts';
 import type { Transport } from '../kube/transport/transport.ts';
 import { connectError, type ShouldRetry } from './connect-retry.ts';
@@ -14,6 +14,17 @@ interface Rule {
   readonly resourceNames?: unknown;
 }
 
+/** What the error says if a permission is missing. */
+interface Advice {
+  /** A probable cause, which replaces the advice on Roles. */
+  readonly cause: string | undefined;
+  /** Whether the user can pass options to `connect()`, unlike the user of a command. */
+  readonly isLibrary: boolean;
+}
+
+const ELECTION_ADVICE =
+  '. A program that only elects a leader can use a smaller Role with the option checkPermissions: false; see docs/operations/permissions.md';
+
 interface RulesReview {
   readonly status?: { readonly resourceRules?: unknown } | null;
 }
@@ -23,7 +34,6 @@ interface RulesReview {
  * list rules, so each verb that is missing from the response gets its own SelfSubjectAccessReview.
  *
  * @param shouldRetry - called after a failure; resolves with `true` when it is time to retry
- * @param advice - what the error recommends if a permission is missing
  * @returns whether the permissions are known to exist
  * @throws LeaseholdError `FORBIDDEN` with the rule to add; `API_UNREACHABLE`, `UNAUTHORIZED`
  */
@@ -31,7 +41,7 @@ export async function checkPermissions(
   transport: Transport,
   namespace: string,
   shouldRetry: ShouldRetry,
-  advice = `bind a Role in that namespace to this user, with the rule ${ruleText(NEEDED)}`,
+  { cause, isLibrary }: Advice,
 ): Promise<boolean> {
   let review: Outcome<RulesReview>;
   do {
@@ -61,10 +71,22 @@ export async function checkPermissions(
   );
   const missing = unlisted.filter((_, index) => !allowed[index]);
   if (missing.length === 0) return unlisted.length === 0;
+  const advice =
+    cause ?? roleAdvice(await userName(transport)) + (isLibrary ? ELECTION_ADVICE : '');
   throw new LeaseholdError(
     'FORBIDDEN',
     `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; ${advice}`,
   );
+}
+
+function roleAdvice(user: string | undefined): string {
+  const bindTo = (subject: string): string =>
+    `bind a Role in that namespace to ${subject}, with the rule ${ruleText(NEEDED)}`;
+  if (user === undefined) return bindTo('this user');
+  const [, namespace = '', account] = /^system:serviceaccount:([^:]+):([^:]+)$/.exec(user) ?? [];
+  if (account === undefined) return bindTo(`user ${user}`);
+  const advice = bindTo(`ServiceAccount ${namespace}:${account}`);
+  return account === 'default' ? `set serviceAccountName in the Pod, or ${advice}` : advice;
 }
 
 function allows(rule: Rule | null, verb: string): boolean {

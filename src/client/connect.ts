@@ -49,11 +49,13 @@ import { warnInWorker } from './exit-warning.ts';
 export async function connect(options: ConnectOptions = {}): Promise<Leasehold> {
   // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
   checkArguments('connect()', CONNECT, arguments, ownerOf);
-  return connectTo(() => openCluster(options), options);
+  return connectTo(() => openCluster(options), options, { isLibrary: true });
 }
 
-/** Client options that only the leasehold CLI sets. */
+/** Client options that applications cannot set. */
 export interface InternalOptions {
+  /** Whether an application has called `connect()`, so that errors may recommend its options. */
+  readonly isLibrary?: boolean;
   /** Creates the transport to lock servers. The default is direct TLS. */
   readonly networkOf?: (cluster: Cluster) => Network;
   /**
@@ -69,7 +71,7 @@ export interface InternalOptions {
 export async function connectTo(
   open: () => Promise<Cluster>,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
-  { networkOf, isForOthers = false, onRenewal }: InternalOptions = {},
+  { networkOf, isForOthers = false, isLibrary = false, onRenewal }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
@@ -89,16 +91,14 @@ export async function connectTo(
     const observe = observerOf(options, telemetry?.observe);
     transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
     const assumed = await assumedNamespace(cluster);
-    const advice =
+    const cause =
       assumed && `this process is probably misconfigured, because ${problemText(assumed)}`;
     const isPermitted =
       (options.checkPermissions ?? true) &&
-      (await checkPermissions(
-        transport,
-        namespace,
-        connectRetryPolicy({ clock, observe }, limit),
-        advice,
-      ));
+      (await checkPermissions(transport, namespace, connectRetryPolicy({ clock, observe }, limit), {
+        cause,
+        isLibrary,
+      }));
     const claims = podClaims(await access.authorization(false));
     const own = identityOf(process.env, claims, cluster, options.identity);
     const signals = {

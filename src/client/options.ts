@@ -42,7 +42,10 @@ export interface ConnectOptions {
   readonly logger?: EventLogger;
   /** Called with every event of locks, elections and the session. */
   readonly onEvent?: Observer;
-  /** Whether `connect()` checks the RBAC permissions, and fails if one is missing. The default is `true`. */
+  /**
+   * Whether `connect()` checks the RBAC permissions for locks, and fails if one is missing. The default is `true`. An
+   * election needs fewer: see `docs/operations/permissions.md`.
+   */
   readonly checkPermissions?: boolean;
   /**
    * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.

@@ -2,7 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { connect } from '../../../src/index.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { Program, eventually, type Finished } from '../../../harness/process/program.ts';
-import { applicationRules, rulesOfRole } from '../../../harness/cluster/application.ts';
+import {
+  applicationRules,
+  electionRules,
+  rulesOfRole,
+} from '../../../harness/cluster/application.ts';
 import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
 import { client } from '../../../harness/cluster/helpers.ts';
 
@@ -138,5 +142,41 @@ describe('the documented permissions are sufficient', () => {
     expect(permitted(doctor)).toEqual(['ls', 'release, revoke, resign']);
     expect(doctor.output).toContain('"check": "latency"');
     expect(doctor.output).toContain('"check": "sessions"');
+  });
+});
+
+describe('the error about a missing permission', () => {
+  test('names the user, and the option with which the Role of an election works', async () => {
+    const { namespace } = fixture();
+    const kubeconfig = await fixture().user('jane', electionRules());
+    await expect(connect({ kubeconfig, namespace })).rejects.toThrow(
+      /to user jane, .*checkPermissions: false/,
+    );
+    await using leasehold = await connect({ kubeconfig, namespace, checkPermissions: false });
+    expect((await leasehold.election('controller', LONG_TERM).acquire()).valid).toBe(true);
+    for (const call of [
+      () => leasehold.election('controller').status(),
+      () => leasehold.election('controller').candidates(),
+      () => leasehold.election('other').acquire(),
+    ])
+      await expect(call()).rejects.toMatchObject({ code: 'FORBIDDEN' });
+    // A command has no such option.
+    const args = ['exec', 'x', '-n', namespace, '--kubeconfig', kubeconfig, '--', 'true'];
+    const { errors } = await Program.start(args, {}).finished;
+    expect(errors).toContain('to user jane');
+    expect(errors).not.toContain('checkPermissions');
+  });
+
+  test.each([
+    ['default', '; set serviceAccountName in the Pod, or bind'],
+    ['worker', '; bind'],
+  ])('names the ServiceAccount %s', async (account, advice) => {
+    const { namespace } = fixture();
+    const { kubeconfig } = await fixture().pod('forgotten', account);
+    await expect(connect({ kubeconfig, namespace })).rejects.toThrow(
+      `${advice} a Role in that namespace to ServiceAccount ${namespace}:${account},`,
+    );
+    const fixed = await fixture().pod('fixed', 'worker', applicationRules());
+    await (await connect({ kubeconfig: fixed.kubeconfig, namespace })).close();
   });
 });
