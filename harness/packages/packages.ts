@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheRoot } from '../cluster/binaries.ts';
 
-export type PackageSet = 'jsdom' | 'nest-11' | 'nest-12' | 'old-client-node' | 'prisma';
+export type PackageSet =
+  'jsdom' | 'nest-11' | 'nest-12' | 'node-elector' | 'old-client-node' | 'prisma';
 
 /** Makes the directory an npm project that depends on the locked versions of a set. */
 export function copyManifests(set: PackageSet, directory: string): void {
