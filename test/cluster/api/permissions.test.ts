@@ -153,11 +153,14 @@ describe('the error about a missing permission', () => {
       /to user jane, .*checkPermissions: false/,
     );
     await using leasehold = await connect({ kubeconfig, namespace, checkPermissions: false });
+    // This comes first, because a client retries a denial once the same verb has succeeded.
+    await expect(leasehold.election('other').acquire()).rejects.toMatchObject({
+      code: 'FORBIDDEN',
+    });
     expect((await leasehold.election('controller', LONG_TERM).acquire()).valid).toBe(true);
     for (const call of [
       () => leasehold.election('controller').status(),
       () => leasehold.election('controller').candidates(),
-      () => leasehold.election('other').acquire(),
     ])
       await expect(call()).rejects.toMatchObject({ code: 'FORBIDDEN' });
     // A command has no such option.
