@@ -16,7 +16,9 @@ async function oldReplica(): Promise<Program> {
   const args = [PROGRAM, await findPackages('node-elector'), namespace];
   const KUBECONFIG = await applicationKubeconfig(cluster, namespace);
   const program = Program.spawn(process.execPath, args, { KUBECONFIG });
-  onTestFinished(async () => void (await program.killAll()));
+  onTestFinished(async () => {
+    await program.killAll();
+  });
   return program;
 }
 
