@@ -17,6 +17,7 @@ import { Groups } from '../primitives/group/group.ts';
 import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
 import { LabelPolicy } from '../primitives/lock/label-policy.ts';
 import { Locks } from '../primitives/lock/locks.ts';
+import { PostponedReleases } from '../primitives/lock/postponed-releases.ts';
 import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { Schedules } from '../primitives/schedule/job.ts';
 import { AllShards } from '../primitives/shards/shards.ts';
@@ -118,6 +119,7 @@ export class ClientCore {
       deaths: new DeathDetector(api, deps),
       holdWatches: { left: MAX_HOLD_WATCHES },
       labelPolicy: new LabelPolicy(deps.clock),
+      postponedReleases: new PostponedReleases(),
       reportedDeadlocks: new Set<string>(),
       tasks: new TaskTracker(),
       status: statusReader({ api, requests, clock: deps.clock }, this.#ending.signal),

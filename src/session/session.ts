@@ -81,8 +81,11 @@ export class Attempt {
   isReliedOn = (): boolean => true;
   /** Called when another process asks whether this attempt still holds the lock. */
   onChallenge: (() => void) | undefined;
-  /** Set while the attempt holds a lock. Called when its own process asks it to release that lock. */
-  onReleaseRequested: ((reason: string) => void) | undefined;
+  /**
+   * Set while the attempt holds a lock. Called when its own process asks it to release that lock. The holder awaits
+   * `postpone()` before it sends the release.
+   */
+  onReleaseRequested: ((reason: string, postpone: () => Promise<void>) => void) | undefined;
   #state: AttemptState = 'current';
 
   constructor(session: Session, id: string, lease: string, data: string | undefined) {

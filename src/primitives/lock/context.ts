@@ -9,6 +9,7 @@ import type { DeathDetector } from '../../session/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { LabelPolicy } from './label-policy.ts';
+import type { PostponedReleases } from './postponed-releases.ts';
 import type { ReleaseBatch } from './release-batch.ts';
 
 export type { Attempt };
@@ -28,6 +29,7 @@ export interface LockContext {
   /** How many more held locks this process may watch. */
   readonly holdWatches: { left: number };
   readonly labelPolicy: LabelPolicy;
+  readonly postponedReleases: PostponedReleases;
   readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The deadlocks that have already been reported. */

@@ -49,6 +49,8 @@ export class HolderEntry extends ProcessHold {
   #cancelSupervisorUpdate: (() => void) | undefined;
   readonly #metadata: MetadataPublisher;
   #ownsWatch = false;
+  /** Set if this process was the first to ask for the release: see `postponeAfter`. */
+  #postponeRelease: (() => Promise<void>) | undefined;
   #mode: Mode;
   #turns = 0n;
   /** The last resourceVersion of the Lease that is known to contain this entry. */
@@ -86,7 +88,10 @@ export class HolderEntry extends ProcessHold {
     const lost = grant.attempt.session.signal;
     lost.addEventListener('abort', this.#sessionLost, { once: true });
     grant.attempt.onChallenge = () => void this.#reread();
-    grant.attempt.onReleaseRequested = (reason) => this.onReleaseRequested(reason);
+    grant.attempt.onReleaseRequested = (reason, postpone) => {
+      if (!this.isReleaseRequested) this.#postponeRelease = postpone;
+      this.onReleaseRequested(reason);
+    };
     // If the session is already lost, its signal fires no event.
     if (lost.aborted) soon(this.#sessionLost);
     // The watch may have delivered a later change, such as a forced release, before the response with the grant
@@ -211,7 +216,10 @@ export class HolderEntry extends ProcessHold {
     const { attempt } = this.#grant;
     attempt.leave();
     const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
-    return this.#target.releases?.add(attempt.id, send) ?? send();
+    const start = (): Promise<boolean> => this.#target.releases?.add(attempt.id, send) ?? send();
+    if (!this.#postponeRelease) return start();
+    const releasing = this.#postponeRelease().then(start);
+    return this.#target.context.postponedReleases.track(attempt.lease, releasing);
   }
 
   override lost(reason: string, loss?: LossReport): void {

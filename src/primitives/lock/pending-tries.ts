@@ -75,6 +75,9 @@ export class PendingTries {
   }
 
   async #tryInTurn(once: Try, signal: AbortSignal): Promise<Held | undefined> {
+    const { context, name } = this.#target;
+    const postponed = context.postponedReleases.of(name.lease);
+    if (postponed && this.#use() === 'none') await rejectOnAbort(postponed, signal);
     for (;;) {
       signal.throwIfAborted();
       if (this.#use() === 'none') {

@@ -5,22 +5,24 @@ import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import type { LockContext } from './context.ts';
+import { postponeAfter } from './postponed-releases.ts';
 
 /**
  * Asks the holders of a lock to release it, and returns their number. Those of this process are asked at once. A
  * caller of this process that gets the lock meanwhile is not asked: it has typically made the request itself.
  */
 export async function requestRelease(
-  { api, deps, sessions }: LockContext,
+  { api, deps: { clock }, sessions }: LockContext,
   lock: string,
   reason: string,
 ): Promise<number> {
   const own = sessions.attemptsOn(lock).filter(({ onReleaseRequested }) => onReleaseRequested);
   const ownIds = new Set(own.map(({ id }) => id));
-  for (const attempt of own) attempt.onReleaseRequested?.(reason);
   const isAsked = (holder: Entry): boolean => ownIds.has(holder.id) || !sessions.ownerOf(holder);
-  const written = await writeReleaseRequests({ api, clock: deps.clock }, lock, reason, isAsked);
-  return new Set([...ownIds, ...written]).size;
+  const writing = writeReleaseRequests({ api, clock }, lock, reason, isAsked);
+  const postpone = postponeAfter(writing, clock);
+  for (const attempt of own) attempt.onReleaseRequested?.(reason, postpone);
+  return new Set([...ownIds, ...(await writing)]).size;
 }
 
 /**
