@@ -113,7 +113,8 @@ export class Group {
 
   /**
    * The current members. A dead member is listed for up to a TTL. Sends one GET. A process that is no member also reads
-   * the session of one member, and all sessions if that member seems dead.
+   * the session of one member, and all sessions if that member seems dead. If its Role forbids that, a dead member is
+   * listed until another process removes it.
    *
    * @throws LeaseholdError as {@link Lock.status}, or `NAMESPACE_NOT_FOUND`
    */

@@ -188,8 +188,14 @@ export async function unobservedDead(
 ): Promise<ReadonlySet<Entry>> {
   const [first, ...others] = holders.filter(isMember);
   const isOwnGroup = holders.some((entry) => sessions.isCurrentEntry(entry));
-  if (!first || isOwnGroup || (await seemsAlive(api, first))) return new Set();
-  const areAlive = await Promise.all(others.map((entry) => seemsAlive(api, entry)));
+  // A Role with `resourceNames` can allow the group's Lease, but not the sessions, whose names are random.
+  const isAlive = (entry: Entry): Promise<boolean> =>
+    seemsAlive(api, entry).catch((error: unknown) => {
+      if (isLeaseholdError(error, 'FORBIDDEN')) return true;
+      throw error;
+    });
+  if (!first || isOwnGroup || (await isAlive(first))) return new Set();
+  const areAlive = await Promise.all(others.map(isAlive));
   return new Set([first, ...others.filter((_, index) => !areAlive[index])]);
 }
 

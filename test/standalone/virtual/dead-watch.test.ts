@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { MINUTE, must, on } from './world/helpers.ts';
+import { FAILS, FORBIDDEN, MINUTE, must, on } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 const LONG_TTL = { ttl: 300 };
@@ -149,5 +149,31 @@ describe('members() of a process that is no member', () => {
     for (const member of members) member.crash();
     await time.advance(17_000);
     expect(await listed()).toEqual([]);
+  });
+
+  it('lists a member whose session it may not read, until that member is removed', async () => {
+    const { world, time, b } = start();
+    const dying = world.process('c');
+    await time.settled(dying.groups.group('workers').join());
+    world.injectEach((request) => on('b')(request) && request.name !== 'workers', FORBIDDEN);
+    const listed = () => time.settled(b.groups.group('workers').members());
+    dying.crash();
+    await time.advance(MINUTE);
+    expect(await listed()).toHaveLength(1);
+    const { id } = await time.settled(world.process('d').groups.group('workers').join());
+    await time.advance(MINUTE);
+    expect(await listed()).toMatchObject([{ id }]);
+  });
+
+  it.each([
+    ["a 403 on the group's Lease", /^workers$/, FORBIDDEN],
+    ['a 500 on a session', /^c-/, FAILS],
+  ])('fails after %s', async (_, name, fault) => {
+    const { world, time, b } = start();
+    await time.settled(world.process('c').groups.group('workers').join());
+    world.injectEach((request) => on('b')(request) && name.test(request.name), fault);
+    await expect(time.settled(b.groups.group('workers').members())).rejects.toMatchObject({
+      code: fault === FORBIDDEN ? 'FORBIDDEN' : 'API_UNREACHABLE',
+    });
   });
 });
