@@ -22,8 +22,10 @@ type reserve struct {
 	newTransport func() http.RoundTripper
 	// A user can close the idle connections of their transport, but not those of its copies.
 	closesUnused bool
-	idle         chan *reserved
-	changed      chan struct{} // Wakes maintain.
+	// The first add creates the channels. New may run in a synctest bubble, and the use of
+	// a bubble's channel by a later test would end the process.
+	idle    chan *reserved
+	changed chan struct{} // Wakes maintain.
 
 	mu          sync.Mutex
 	holds, open int
@@ -37,16 +39,16 @@ type reserved struct {
 }
 
 func newReserve(newTransport func() http.RoundTripper, closesUnused bool) *reserve {
-	return &reserve{
-		newTransport: newTransport, closesUnused: closesUnused,
-		idle: make(chan *reserved, maxReserved), changed: make(chan struct{}, 1),
-	}
+	return &reserve{newTransport: newTransport, closesUnused: closesUnused}
 }
 
 // add counts a hold that is renewed until remove.
 func (r *reserve) add(c *Client) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.idle == nil {
+		r.idle, r.changed = make(chan *reserved, maxReserved), make(chan struct{}, 1)
+	}
 	if r.holds++; r.holds > 1 {
 		r.wake()
 		return

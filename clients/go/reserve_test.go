@@ -158,3 +158,28 @@ func TestReservedConnectionsUseTheDialerOfTheTransport(t *testing.T) {
 	}
 	check(t, hold.Release())
 }
+
+func TestClientCreatedInABubbleDoesNotAffectLaterClients(t *testing.T) {
+	pings := make(chan struct{}, 16)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/healthz" {
+			pings <- struct{}{}
+		} else if r.Method == http.MethodGet {
+			<-r.Context().Done()
+		}
+		_, _ = w.Write([]byte(`{"id":"` + r.URL.Query().Get("id") + `","fence":"1","heldFor":3600}`))
+	}))
+	defer server.Close()
+	synctest.Test(t, func(t *testing.T) {
+		_, err := leasehold.New(leasehold.WithURL(server.URL))
+		check(t, err)
+	})
+	client, err := leasehold.New(leasehold.WithURL(server.URL))
+	check(t, err)
+	hold, err := client.Lock("a").Acquire(t.Context())
+	check(t, err)
+	// The second ping follows the first use of the reserve's channel.
+	<-pings
+	<-pings
+	check(t, hold.Release())
+}
