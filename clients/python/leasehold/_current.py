@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Callable
 from ._context import unreleased_holds, visible_holds
 from ._event import Event
 from ._held import Held, Run
+from ._leftover import note_returned
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -17,10 +18,13 @@ def current() -> Held:
 
     Its `valid`, `check`, `lost` and `should_stop` also cover the holds of enclosing blocks.
     Work that outlives a block still gets its hold, if that was lost or the block has raised.
+    So check `valid` before you conclude from `name` that the caller has a lock.
     """
     holds = _current_holds()
     if not holds:
         raise LookupError("the caller holds no lock, leads no election and runs no job")
+    if holds[-1]._released:
+        note_returned(holds[-1])
     return holds[-1]
 
 
@@ -28,6 +32,8 @@ def current_run() -> Run:
     """Returns the job run that the caller is in."""
     for held in reversed(_current_holds()):
         if isinstance(held, Run):
+            if held._released:
+                note_returned(held)
             return held
     raise LookupError("the caller runs no job")
 

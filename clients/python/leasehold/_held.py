@@ -7,7 +7,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Callable, NoReturn
 
-from . import _context, _time
+from . import _context, _leftover, _time
 from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
 from ._errors import LeaseholdError, LockLost
 from ._event import Event
@@ -35,7 +35,6 @@ class Held:
     the hold. Entering a hold that has ended raises `LockLost`.
     """
 
-    name: str
     fence: int
     """The fencing token, which grows with each holder. It can exceed 64 bits."""
     lost: Event
@@ -47,7 +46,7 @@ class Held:
     """Set when the hold is lost or released, or when somebody asks for a release."""
 
     def __init__(self, claim: Claim, grant: Grant) -> None:
-        self.name = claim.name
+        self._name = claim.name
         self.fence = grant.fence
         self.release_reason = None
         self.lost = Event(self._remaining)
@@ -74,8 +73,19 @@ class Held:
         self._apply(grant)
 
     @property
+    def name(self) -> str:
+        """The name of the lock, election or job. Only `valid` shows whether it is still held."""
+        _leftover.warn_if_unchecked(self, self._name)
+        return self._name
+
+    @name.setter
+    def name(self, name: str) -> None:
+        self._name = name
+
+    @property
     def valid(self) -> bool:
         """Whether this process still holds it. Reads the clock, so it is right after a pause."""
+        _leftover.note_checked(self)
         return self._remaining() > 0
 
     @property
@@ -101,7 +111,7 @@ class Held:
         if not self.valid:
             self._raise_if_lost()
             cause = f", because its block raised {self._aborted_by}" if self._aborted_by else ""
-            raise LockLost("EXPIRED", f"{self.name!r} was released{cause}", 410)
+            raise LockLost("EXPIRED", f"{self._name!r} was released{cause}", 410)
 
     def release(self) -> None:
         """Releases the hold, from any thread. Raises `LockLost` if it was lost. Idempotent."""
@@ -154,7 +164,8 @@ class Held:
             self._check_block()
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
+        valid = self._remaining() > 0  # Logging a hold does not count as checking it.
+        return f"<{type(self).__name__} {self._name!r} fence={self.fence} valid={valid}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a hold cannot be copied or sent to another process: pass its fence")
@@ -251,7 +262,7 @@ class Held:
             warn_once(
                 "%r was released while another task or thread was in a block of its hold. That "
                 "work continues without the lock: wait for it first, as asyncio.TaskGroup does.",
-                self.name,
+                self._name,
             )
 
     def _raise_if_lost(self) -> None:
@@ -263,7 +274,7 @@ class Held:
         if self._endings:
             return 0
         if not self._claim.process.is_current:
-            self._end(forked(self.name))
+            self._end(forked(self._name))
             return 0
         if self._owner and self._owner.fd is None:
             self._lose("the program has closed the descriptor of its connection to the sidecar")
@@ -272,7 +283,7 @@ class Held:
         if remaining > 0 and not self.lost._is_set:
             return remaining
         reason = self._expiry_reason()
-        self._end(LockLost("LOST", f"{self.name!r} expired while the work ran: {reason}", 410))
+        self._end(LockLost("LOST", f"{self._name!r} expired while the work ran: {reason}", 410))
         return 0
 
     def _expiry_reason(self) -> str:
@@ -286,7 +297,7 @@ class Held:
         return f"{at_most}the process was paused or too busy to renew it"
 
     def _lose(self, reason: str) -> None:
-        self._end(LockLost("LOST", f"{self.name!r} was lost: {reason}", 410))
+        self._end(LockLost("LOST", f"{self._name!r} was lost: {reason}", 410))
 
     def _end(self, loss: LockLost | None) -> None:
         self._endings.append(loss)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from support import TIMEOUT, eventually_async, forever, in_background
@@ -156,3 +156,31 @@ def test_a_chain_of_failing_tasks_does_not_collect_their_holds(fake):
     for _ in range(10):
         context = context.run(end_block, fake, "error")
     assert len(context.run(leasehold._context.visible_holds)) <= 2
+
+
+def current_name():
+    return leasehold.current().name
+
+
+@pytest.mark.parametrize("ending", ["loss", "error"])
+@pytest.mark.parametrize("is_nested", [False, True])
+def test_the_name_of_an_unchecked_leftover_hold_causes_one_warning(fake, caplog, ending, is_nested):
+    with fake.election("outer") if is_nested else nullcontext():
+        for _ in range(2):
+            assert end_block(fake, ending).run(current_name) == "inner"
+    assert caplog.text.count("held.valid and held.name == 'inner'") == 1
+
+
+def test_only_a_check_by_the_same_work_after_the_release_prevents_the_warning(fake, caplog):
+    with suppress(KeyError), fake.lock("x") as held:
+        assert leasehold.current().valid
+        by_valid, by_check, careless = (contextvars.copy_context() for _ in range(3))
+        raise KeyError
+    assert not by_valid.run(lambda: leasehold.current().valid)
+    with pytest.raises(leasehold.LockLost):
+        by_check.run(lambda: leasehold.current().check())
+    assert "valid=False" in careless.run(lambda: repr(leasehold.current()))
+    assert held.name == by_valid.run(current_name) == by_check.run(current_name)
+    assert not caplog.text
+    careless.run(current_name)
+    assert "Check valid first" in caplog.text

@@ -7,6 +7,8 @@ import re
 import select
 import sys
 import threading
+from contextlib import suppress
+from contextvars import copy_context
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
@@ -45,6 +47,21 @@ def test_locks(fake):
     asyncio.run(block["send_one"]("b"))
     send.assert_called_once_with("a", fence=2)
     send_async.assert_awaited_once_with("b", fence=3)
+
+
+def test_leftover_work_that_checks_valid_takes_the_lock_once_without_a_warning(fake, caplog):
+    unless_held = run_block("Take a lock unless the caller has it")["unless_held"]
+    lock = fake.lock("account")
+
+    def deposit():
+        with unless_held(lock), unless_held(lock):
+            leasehold.current().check()
+
+    with suppress(KeyError), lock:
+        left_over = copy_context()
+        raise KeyError
+    left_over.run(deposit)
+    assert not caplog.text
 
 
 def test_leader_election(fake):
