@@ -95,7 +95,7 @@ _leasehold_supervise() {
     if [[ $1 == --wait ]]; then lh_wait=$2; fi
     if [[ $1 == --atMost ]]; then lh_at_most=$2; fi
     if [[ $1 =~ ^--at(Most|Least)$ && $2 =~ ^[1-9][0-9]{0,2}$ ]]; then
-      echo "leasehold_run: $1 $2 is read as milliseconds. For seconds, write $1 $2s." >&2
+      _leasehold_warn "$1 $2 is read as milliseconds. For seconds, write $1 $2s."
     fi
     lh_query+="&${1#--}=$(_leasehold_encode "$2")"
     shift 2
@@ -203,8 +203,13 @@ _leasehold_end_children() {
     sleep 0.05 || true
   done
   if [[ -n $signal ]]; then
-    echo 'leasehold_run: ended what the command had left running, before releasing the lock' >&2
+    _leasehold_warn 'ended what the command had left running, before releasing the lock'
   fi
+}
+
+# If nobody reads stderr any more, SIGPIPE ends only the subshell.
+_leasehold_warn() {
+  (echo "leasehold_run: $1" >&2) || true
 }
 
 # Sends signal $1 to all processes of the command with process group $2.

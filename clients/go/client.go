@@ -128,6 +128,8 @@ func (c *Client) Server(name string) *Client {
 }
 
 func (c *Client) warn(message string, err error) {
+	// A handler that panics must not fail a call or skip a release.
+	defer func() { _ = recover() }()
 	cmp.Or(c.logger, slog.Default()).Warn("leasehold: "+message, "error", err)
 }
 

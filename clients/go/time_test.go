@@ -195,3 +195,34 @@ func TestPanicReleasesTheRunAsFailed(t *testing.T) {
 		}
 	})
 }
+
+type panickingWriter struct{ writes int }
+
+func (w *panickingWriter) Write([]byte) (int, error) {
+	w.writes++
+	panic("the log is broken")
+}
+
+func TestLoggerThatPanicsFailsNoCallAndSkipsNoRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log panickingWriter
+		released := false
+		logger := leasehold.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))
+		client, err := leasehold.New(logger, leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.Method == http.MethodDelete {
+				released = true
+			} else if r.Method != http.MethodPost {
+				return nil, io.EOF
+			}
+			return grantFor(r, 10), nil
+		})))
+		check(t, err)
+		hold, err := client.Lock("a").Acquire(t.Context(), leasehold.WithWait(30))
+		check(t, err)
+		<-hold.Context().Done()
+		wantError(t, hold.Release(), leasehold.ErrLost)
+		if !released || log.writes != 2 {
+			t.Errorf("released: %t after %d warnings, want those of the unit and the loss", released, log.writes)
+		}
+	})
+}

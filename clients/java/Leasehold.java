@@ -115,7 +115,7 @@ public final class Leasehold implements AutoCloseable {
         String query = "?id=" + id + "&wait=" + wait.toMillis() + "ms";
         for (String option : options) {
             if (option.matches("(atMost|atLeast)=[1-9]\\d{0,2}") && !WARNED_OF_UNIT.getAndSet(true)) {
-                LOG.log(Level.WARNING, option + " is read as milliseconds. For seconds, write " + option + "s.");
+                warn(option + " is read as milliseconds. For seconds, write " + option + "s.");
             }
             query += "&" + URLEncoder.encode(option, StandardCharsets.UTF_8).replace("%3D", "=");
         }
@@ -128,7 +128,7 @@ public final class Leasehold implements AutoCloseable {
             close(); // The sidecar may grant it all the same.
             throw e;
         }
-        lost.thenRun(() -> LOG.log(Level.WARNING, "Lost lock " + name));
+        lost.thenRun(() -> warn("Lost lock " + name));
         // Most locks need no thread.
         TIMER.schedule(this::startRenewal, 200, TimeUnit.MILLISECONDS);
     }
@@ -225,6 +225,14 @@ public final class Leasehold implements AutoCloseable {
     private static synchronized Http liveHttp() {
         if (http.isDead()) http = Http.start();
         return http;
+    }
+
+    private static void warn(String message) {
+        try {
+            LOG.log(Level.WARNING, message);
+        } catch (Throwable e) {
+            // A log handler that throws must not fail a call or skip a release.
+        }
     }
 
     private static Thread daemon(Runnable task) {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { builtins } from './builtins.ts';
-import { invalid } from './errors.ts';
+import { invalid, unlessThrown } from './errors.ts';
 import { warnOnce } from './warn-once.ts';
 
 /** Identifies the class `Observable` of RxJS without importing it. */
@@ -55,7 +55,7 @@ export type Recipient = 'caller' | 'nobody';
 export async function resultOf<T>(work: () => T | Promise<T>, recipient: Recipient): Promise<T> {
   const result = await work();
   if (typeof result !== 'object' || result === null) return result;
-  if (isColdObservable(result)) {
+  if (unlessThrown(() => isColdObservable(result))) {
     if (recipient === 'nobody') throw invalid(OBSERVABLE_PROBLEM);
     // The work may be complete, because `of(value)` cannot be told from `defer(work)`.
     warnOnce(OBSERVABLE_PROBLEM);

@@ -50,6 +50,17 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
+  it.each([
+    ['a missing unit', '--atLeast 1', 'exit 7'],
+    ['leftover processes', '', 'sleep 600 & exit 7'],
+  ])('survives a warning about %s if stderr is a broken pipe', async (lock, options, work) => {
+    const script = `source '${CLIENT}'; exec 2> >(:); wait $!
+      leasehold_run ${options} '${lock}' sh -c '${work}'`;
+    const program = Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: sidecar.url });
+    expect((await program.finished).code).toBe(7);
+    expect((await cluster.node.lock(lock).status()).held).toBe(false);
+  });
+
   it('waits for a try while the sidecar observes a dead holder', async () => {
     const dead = await cluster.startSidecar(SHORT_TTL);
     await fetch(`${dead.url}/locks/dead-holder?id=${randomUUID()}`, { method: 'POST' });

@@ -12,7 +12,7 @@ from . import _time
 from ._errors import LeaseholdError, LockLost, LockTimeout, Unavailable, unreachable
 from ._event import Event
 from ._http import OWNER, Json, Transport
-from ._log import logger
+from ._log import warn
 from ._process import current_process
 from ._process_connection import ProcessConnection
 
@@ -97,13 +97,13 @@ class Claim:
                 if failures > 1 and _time.now() >= deadline:
                     raise
                 if failures == 3:
-                    logger.warning("Retrying to acquire %r: %s", self.name, error)
+                    warn("Retrying to acquire %r: %s", self.name, error)
                 self.cancelled.wait(RETRY_DELAY if failures > 1 else 0)
             except LeaseholdError as error:
                 if not self._is_transient(error) or _time.now() >= deadline:
                     raise
                 if error.status != reported_status:
-                    logger.warning("Retrying to acquire %r: %s", self.name, error)
+                    warn("Retrying to acquire %r: %s", self.name, error)
                 reported_status = error.status
                 self.cancelled.wait(min(REJECTION_RETRY_DELAY, deadline - _time.now()))
             else:
@@ -131,7 +131,7 @@ class Claim:
             except LeaseholdError as error:
                 timeout = deadline - _time.now() - RETRY_DELAY
                 if not isinstance(error, Unavailable) or timeout <= 0:
-                    logger.warning("Could not release %r, so it will expire: %s", self.name, error)
+                    warn("Could not release %r, so it will expire: %s", self.name, error)
                     return
                 Event().wait(RETRY_DELAY)
             else:
@@ -147,7 +147,7 @@ class Claim:
 
     def log_loss(self, loss: LockLost) -> None:
         kind = "leadership of" if self._is_election else "run of" if self._is_job else "lock"
-        logger.warning("Lost the %s %r: %s", kind, self.name, loss)
+        warn("Lost the %s %r: %s", kind, self.name, loss)
 
     def _is_transient(self, error: LeaseholdError) -> bool:
         if error.status == 429:

@@ -13,7 +13,7 @@ from ._errors import invalid
 from ._http import HttpTransport, Transport
 from ._job import Job
 from ._lock import Lock, ReadWriteLock
-from ._log import logger, warn_once
+from ._log import warn, warn_once
 from ._resource import Resource
 from ._status import Metadata
 from ._time import Duration, parameter
@@ -173,7 +173,7 @@ def lock(
     # Released programs pass `hold` through to the sidecar, which counts bare numbers as ms.
     if str(hold).isdigit() and int(str(hold)) >= 1000:
         if not isinstance(hold, str):
-            logger.warning("hold=%s of lock %r is read as milliseconds: give a unit", hold, name)
+            warn("hold=%s of lock %r is read as milliseconds: give a unit", hold, name)
         hold = f"{hold}ms"
     query = _lock_query(at_most, lock_delay, hold, None if isinstance(metadata, str) else metadata)
     if isinstance(metadata, str):

@@ -36,13 +36,21 @@ def _is_kind(function: object, test: Callable[[object], bool]) -> bool:
     return test(function) or test(type(function).__call__)
 
 
+def _is_unfinished(result: object) -> bool:
+    try:
+        return isinstance(result, (Future, asyncio.Future)) and not result.done()
+    except Exception:
+        # A subclass or a proxy can raise here, and the check only serves a warning.
+        return False
+
+
 def reject_deferred(result: T) -> T:
     """Raises if `result` is work that would start only after the release.
 
     That happens if another decorator hides a coroutine function or a generator function.
     An unfinished future only causes a warning, because its work may not need the hold.
     """
-    if isinstance(result, (Future, asyncio.Future)) and not result.done():
+    if _is_unfinished(result):
         warn_once(
             "A function under a hold returned an unfinished %s, whose work continues after the "
             "release. Wait for its result inside the function.",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from contextlib import suppress
 from functools import partial
@@ -13,7 +14,7 @@ from ._errors import LockLost
 from ._event import Event
 from ._held import Held
 from ._interrupter import Interrupter
-from ._log import logger
+from ._log import warn
 from ._process import current_process, start_thread
 from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
 from ._scope import Owner, Scoped
@@ -79,7 +80,7 @@ class Election(Scoped):
             if not interrupter.stop(error):
                 if isinstance(error, Exception):
                     # Often nobody awaits this task before the program shuts down.
-                    logger.error("No longer a candidate of %r: %r", self.name, error)
+                    warn("No longer a candidate of %r: %r", self.name, error, level=logging.ERROR)
                 raise
         else:
             interrupter.stop(None)
@@ -148,7 +149,7 @@ class Election(Scoped):
     def _report_loss(self, term: Held | None, error: LockLost) -> None:
         """A term logs its own loss."""
         if term is None:
-            logger.warning("Lost the leadership of %r: %s", self.name, error)
+            warn("Lost the leadership of %r: %s", self.name, error)
         elif not term.lost:
             raise error  # The work has lost a lock of its own.
 

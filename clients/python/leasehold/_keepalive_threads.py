@@ -6,7 +6,7 @@ import time
 from contextlib import suppress
 from typing import Callable
 
-from ._log import logger
+from ._log import warn
 from ._process import Process, start_thread
 
 # Most holds end sooner than so many seconds, and never need a thread.
@@ -46,4 +46,4 @@ def start_or_warn(target: Callable[[], None]) -> None:
     try:
         start_thread(target)
     except (RuntimeError, MemoryError) as error:
-        logger.warning("Cannot start the renewal thread, so the hold will expire: %s", error)
+        warn("Cannot start the renewal thread, so the hold will expire: %s", error)

@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 
 from ._process import current_process
 
-logger = logging.getLogger("leasehold")
+_logger = logging.getLogger("leasehold")
+
+
+def warn(message: str, *arguments: object, level: int = logging.WARNING) -> None:
+    """Logs a message. A handler or filter that raises must not fail a call or skip a release."""
+    with suppress(Exception):
+        _logger.log(level, message, *arguments, stacklevel=2)
 
 
 def warn_once(message: str, *arguments: object) -> None:
@@ -14,4 +21,4 @@ def warn_once(message: str, *arguments: object) -> None:
     warned = current_process().warned
     if message not in warned:
         warned.add(message)
-        logger.warning(message, *arguments)
+        warn(message, *arguments)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import _socket
 import errno
-import logging
 import math
 import os
 import socket
@@ -13,6 +12,7 @@ from contextlib import closing
 from . import _time
 from ._descriptors import refers_to
 from ._event import Event
+from ._log import warn
 from ._process import has_children
 
 # Seconds until the next registration, after an older sidecar or a tunnel has caused a rejection.
@@ -78,7 +78,7 @@ class ProcessConnection:
             self._covers_forks = True
         elif not self._warned:
             self._warned = True
-            logging.getLogger("leasehold").warning(
+            warn(
                 "The sidecar cannot see the end of child processes that started before this "
                 "process connected to it. After a crash, holds will expire instead of being "
                 "released at once. Set hold= to choose the time and to silence this warning."

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from concurrent.futures import Future
 from contextvars import Context
 from datetime import timedelta
@@ -59,6 +60,33 @@ def test_an_unfinished_task_as_a_result_causes_a_warning(fake, caplog):
 
     asyncio.run(start())
     assert "unfinished Task" in caplog.text
+
+
+def test_a_future_that_cannot_be_inspected_is_returned(fake):
+    class Result(Future):
+        def done(self):
+            raise NotImplementedError
+
+    result = Result()
+    assert fake.lock("x")(lambda: result)() is result
+
+
+def test_a_log_filter_that_raises_fails_no_call_and_skips_no_release(fake, monkeypatch):
+    records = []
+
+    def broken(record):
+        records.append(record)
+        raise LookupError("there is no request id")
+
+    async def main():
+        with fake.lock("x", wait=30000) as held:
+            await asyncio.to_thread(held.release)
+
+    monkeypatch.setattr(logging.getLogger("leasehold"), "filters", [broken])
+    asyncio.run(main())
+    assert not fake.lock("x").status().held
+    # The unit, the blocking wait, and the release from another thread.
+    assert len(records) == 3
 
 
 def use(client, name, kind, **options):

@@ -221,6 +221,11 @@ describe("run() returns the callback's result unchanged if that result is", () =
     expect((await outcomeOf(() => strict)) === strict).toBe(true);
   });
 
+  it('a proxy that hides its prototype', async () => {
+    const opaque = new Proxy({}, { getPrototypeOf: () => expect.unreachable() });
+    expect((await outcomeOf(() => opaque)) === opaque).toBe(true);
+  });
+
   it('an object with lazy getters (the getters are not called)', async () => {
     let isRead = false;
     const page = {

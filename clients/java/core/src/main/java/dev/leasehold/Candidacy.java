@@ -1,6 +1,5 @@
 package dev.leasehold;
 
-import java.lang.System.Logger.Level;
 
 /** Takes part in an {@link Election} until it is closed. Its thread keeps the JVM running. */
 public final class Candidacy implements AutoCloseable {
@@ -60,7 +59,7 @@ public final class Candidacy implements AutoCloseable {
                 // Only `closed` ends the campaign.
             } catch (Throwable e) {
                 // An Error must not end this thread either: the process would live on, but never lead again.
-                if (!closed) Sidecar.LOG.log(Level.WARNING, "Campaigning again in " + election + " after a failure", e);
+                if (!closed) Log.warn("Campaigning again in " + election + " after a failure", e);
             }
             delayMillis = term == null ? REJECTION_DELAY_MILLIS : CAMPAIGN_DELAY_MILLIS;
         }

@@ -1,6 +1,5 @@
 package dev.leasehold;
 
-import java.lang.System.Logger.Level;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.util.Optional;
@@ -182,7 +181,7 @@ public class Hold implements AutoCloseable {
         }
         // The exception may never reach a caller. A log handler can block, so it gets a thread of its own.
         Threads.executeWithRetries(
-                Threads.WORKERS, () -> Sidecar.LOG.log(Level.WARNING, "Lost " + resource + ": " + reason.getMessage()));
+                Threads.WORKERS, () -> Log.warn("Lost " + resource + ": " + reason.getMessage()));
     }
 
     final void requestStop(String reason) {

@@ -6,7 +6,6 @@ import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.lang.System.Logger.Level;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
@@ -135,7 +134,7 @@ final class ProcessConnection {
             socket.setSoLinger(true, 0);
             socket.close();
         } catch (IOException e) {
-            Sidecar.LOG.log(Level.DEBUG, "Cannot reset the connection to the sidecar", e);
+            Log.debug("Cannot reset the connection to the sidecar", e);
         }
     }
 }

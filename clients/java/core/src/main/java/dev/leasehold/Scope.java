@@ -1,6 +1,5 @@
 package dev.leasehold;
 
-import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
@@ -49,7 +48,13 @@ final class Scope {
         }
         ended = true;
         interrupter.end();
-        boolean unfinished = isUnfinished(result);
+        boolean unfinished;
+        try {
+            unfinished = isUnfinished(result);
+        } catch (Throwable e) {
+            // Some futures only carry a value. For example, isDone() of an EJB's AsyncResult throws.
+            unfinished = false;
+        }
         hold.close();
         if (unfinished) {
             hold.warnOnce("future", "The task of " + hold + " returned an unfinished future, whose work continues"
@@ -66,7 +71,7 @@ final class Scope {
             if (ended) return;
             String message = "The work under " + hold + " still runs " + STOP_TIMEOUT.toSeconds() + " seconds after "
                     + reason + ". It may have caught its interrupt: let it return when shouldStop() is true.";
-            Sidecar.LOG.log(Level.WARNING, message, location);
+            Log.warn(message, location);
         }));
     }
 

@@ -4,7 +4,6 @@ import dev.leasehold.Transport.Operation;
 import dev.leasehold.Transport.Request;
 import dev.leasehold.Transport.Response;
 import java.io.IOException;
-import java.lang.System.Logger.Level;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.HashMap;
@@ -15,7 +14,6 @@ import java.util.function.Function;
 
 /** The operations of the sidecar, with their retries, timeouts and errors. */
 final class Sidecar {
-    static final System.Logger LOG = System.getLogger("dev.leasehold");
     static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
     /** The code of an UnavailableException if no response arrived. */
@@ -74,13 +72,13 @@ final class Sidecar {
                     }
                     Duration remaining = remaining(wait, start);
                     if (attempt == 2 && !remaining.isZero()) {
-                        LOG.log(Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
+                        Log.warn("Still waiting for " + resource + ": " + e.getMessage());
                     }
                     Thread.sleep(Durations.min(remaining, RETRY_DELAY).toMillis());
                     if (remaining.compareTo(RETRY_DELAY) <= 0) throw e;
                 } catch (LeaseholdException e) {
                     if (e.status() != 429 || resource.kind() != Resource.Kind.ELECTION) throw e;
-                    if (attempt == 1) LOG.log(Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
+                    if (attempt == 1) Log.warn("Still waiting for " + resource + ": " + e.getMessage());
                     Thread.sleep(OVERLOAD_DELAY.toMillis());
                 }
             }
@@ -123,7 +121,7 @@ final class Sidecar {
                 boolean timeLeft = System.nanoTime() - start < retryFor.toNanos();
                 if (e instanceof UnavailableException && timeLeft) continue;
                 String warning = "Cannot release " + resource + ", so it expires: " + e.getMessage();
-                if (!retryFor.isZero()) LOG.log(Level.WARNING, warning);
+                if (!retryFor.isZero()) Log.warn(warning);
                 break;
             }
         }
@@ -142,7 +140,7 @@ final class Sidecar {
 
     /** Reports a likely mistake of this kind once per client. */
     void warnOnce(String kind, String message) {
-        if (warned.add(kind)) LOG.log(Level.WARNING, message);
+        if (warned.add(kind)) Log.warn(message);
     }
 
     private Request acquireRequest(

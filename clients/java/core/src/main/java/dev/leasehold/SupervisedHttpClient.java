@@ -3,7 +3,6 @@ package dev.leasehold;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
-import java.lang.System.Logger.Level;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -38,7 +37,7 @@ final class SupervisedHttpClient {
     /** Returns the shared client. */
     static synchronized SupervisedHttpClient get() {
         if (current == null || current.isDead()) {
-            if (current != null) Sidecar.LOG.log(Level.WARNING, "Reconnecting to the sidecar, because " + DEAD);
+            if (current != null) Log.warn("Reconnecting to the sidecar, because " + DEAD);
             current = new SupervisedHttpClient();
         }
         return current;

@@ -10,9 +10,14 @@ import java.util.logging.Logger;
 final class CapturedLog extends Handler implements AutoCloseable {
     private final Logger logger = Logger.getLogger("dev.leasehold");
     private final List<LogRecord> records = new CopyOnWriteArrayList<>();
+    private volatile boolean throwing;
 
     CapturedLog() {
         logger.addHandler(this);
+    }
+
+    void throwAfterEachRecord() {
+        throwing = true;
     }
 
     List<LogRecord> matching(String text) {
@@ -28,6 +33,7 @@ final class CapturedLog extends Handler implements AutoCloseable {
     public synchronized void publish(LogRecord record) {
         records.add(record);
         notifyAll();
+        if (throwing) throw new IllegalStateException("the handler is broken");
     }
 
     @Override

@@ -49,6 +49,34 @@ class MistakesTest {
     }
 
     @Test
+    void aFutureThatCannotBeInspectedIsReturnedAndItsLockIsReleased() throws Exception {
+        List<Runnable> failures = List.of(
+                () -> { throw new IllegalStateException("as the AsyncResult of an EJB"); },
+                () -> { throw new UnsupportedOperationException("as a stage that cannot be converted"); },
+                () -> { throw new AssertionError("as a strict mock"); });
+        for (Runnable failure : failures) {
+            CompletableFuture<String> future = new CompletableFuture<>() {
+                @Override
+                public boolean isDone() {
+                    failure.run();
+                    return false;
+                }
+            };
+            assertSame(future, client.lock("x").call(LONG, hold -> future));
+            assertFalse(client.lock("x").status().held());
+        }
+        assertEquals(List.of(), log.matching("unfinished future"));
+    }
+
+    @Test
+    void aLogHandlerThatThrowsFailsNoCall() throws Exception {
+        log.throwAfterEachRecord();
+        CompletableFuture<String> future = new CompletableFuture<>();
+        assertSame(future, client.lock("x").call(LONG, hold -> future));
+        assertEquals(1, log.matching("unfinished future").size());
+    }
+
+    @Test
     void shouldStopEndsALeaderThatSwallowsItsInterrupt() throws Exception {
         BlockingQueue<Hold> terms = new LinkedBlockingQueue<>();
         Candidacy candidacy = client.election("e").start(term -> {

@@ -94,13 +94,13 @@ final class TaskLock {
     private void expireIfDue() {
         if (unlocked || scheduler.now().compareTo(atMostEnd) < 0 || !hold.isValid()) return;
         release();
-        LOG.log(Level.WARNING, "Released lock " + hold.name() + " after lockAtMostFor, although its task still runs");
+        warn("Released lock " + hold.name() + " after lockAtMostFor, although its task still runs", null);
     }
 
     private void interruptTask(LockLostException loss) {
         if (unlocked || scheduler.now().compareTo(atMostEnd) >= 0) return;
         interrupter.interrupt();
-        LOG.log(Level.WARNING, "Interrupted the task of lock " + hold.name() + ": " + loss.getMessage());
+        warn("Interrupted the task of lock " + hold.name() + ": " + loss.getMessage(), null);
     }
 
     private void release() {
@@ -108,7 +108,15 @@ final class TaskLock {
             hold.close();
         } catch (LockLostException e) {
             // ShedLock unlocks in a finally block, where an exception would replace the task's own.
-            LOG.log(Level.WARNING, "Lock " + hold.name() + " was lost before its release", e);
+            warn("Lock " + hold.name() + " was lost before its release", e);
+        }
+    }
+
+    private static void warn(String message, Throwable cause) {
+        try {
+            LOG.log(Level.WARNING, message, cause);
+        } catch (Throwable e) {
+            // A log handler that throws must not fail a call or skip a release.
         }
     }
 

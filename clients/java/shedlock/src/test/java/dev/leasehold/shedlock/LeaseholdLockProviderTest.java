@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
+import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
@@ -46,6 +47,22 @@ class LeaseholdLockProviderTest {
         fake.lose("task");
         lock.unlock();
         assertFalse(rivalGetsLock());
+    }
+
+    @Test
+    void aLogFilterThatThrowsDoesNotFailTheUnlock() {
+        Logger logger = Logger.getLogger("dev.leasehold.shedlock");
+        logger.setFilter(record -> {
+            throw new IllegalStateException("the log is broken");
+        });
+        try {
+            SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+            fake.lose("task");
+            lock.unlock();
+            assertTrue(rivalGetsLock());
+        } finally {
+            logger.setFilter(null);
+        }
     }
 
     @Test
