@@ -171,7 +171,7 @@ function isPlain(declaration: ts.Declaration): declaration is ts.InterfaceDeclar
   return declaration.members.every((one) => ts.getJSDocCommentsAndTags(one).length === 0);
 }
 
-function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
+export function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
   const isPrivate = (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Private) !== 0;
   return (
     isPrivate || isInternal(member) || (member.name && ts.isPrivateIdentifier(member.name)) === true

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { format } from 'prettier';
 import ts from 'typescript';
 import { Describer, isInternal, resolved } from './entry.ts';
+import { programOf } from './program.ts';
 
 /** The pages, each with the module that it describes. */
 const PAGES = [
@@ -40,7 +41,10 @@ const ORIGIN = '<!-- Written by `npm run reference` from the comments in src/. -
  * @throws Error if a comment or a type refers to something that is not exported
  */
 export async function referencePages(root: string): Promise<Map<string, string>> {
-  const program = programOf(root);
+  const program = programOf(
+    root,
+    PAGES.map(({ source }) => source),
+  );
   const checker = program.getTypeChecker();
   const exported = PAGES.map(({ source }) => {
     const module = program.getSourceFile(join(root, source));
@@ -73,19 +77,6 @@ export async function referencePages(root: string): Promise<Map<string, string>>
     pages.set(`docs/reference/${page}`, await format(linked, style));
   }
   return pages;
-}
-
-function programOf(root: string): ts.Program {
-  const config = ts.getParsedCommandLineOfConfigFile(join(root, 'tsconfig.json'), undefined, {
-    ...ts.sys,
-    // Do not scan for source files: only the entry points in `PAGES` and their imports are needed.
-    readDirectory: () => [],
-    onUnRecoverableConfigFileDiagnostic: ({ messageText }) => {
-      throw new Error(ts.flattenDiagnosticMessageText(messageText, '\n'));
-    },
-  });
-  const paths = PAGES.map(({ source }) => join(root, source));
-  return ts.createProgram(paths, config?.options ?? {});
 }
 
 /** Converts `{@link Lock.run}` and page names such as `docs/guides/locks.md` to Markdown links. */

@@ -5,4 +5,16 @@ import type { Approval } from './approval.ts';
 export const APPROVED_SINCE: Release = 'ac67dd7e1b8c';
 
 /** Each way in which the checkout behaves differently from that release. */
-export const APPROVED: readonly Approval[] = [];
+export const APPROVED: readonly Approval[] = [
+  {
+    kind: 'correction',
+    change: 'A caller that asks its own process for a release goes before the work that yields.',
+    programs: /^methods: requestRelease, then run/,
+    facts:
+      /(TIMEOUT|wait-failed|\(ms\)) falls$| (acquired|released|waiting|granted|callback|resolves) rises$/,
+    test: {
+      file: 'standalone/virtual/own-release-request.test.ts',
+      title: 'a caller that asks for a release gets the lock before the work that yields',
+    },
+  },
+];

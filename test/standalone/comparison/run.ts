@@ -6,6 +6,7 @@ import { findRelease } from '../../../harness/util/released-build.ts';
 import { commitOf, RELEASES } from '../../../harness/util/releases.ts';
 import { explains, type Approval } from './approval.ts';
 import { APPROVED, APPROVED_SINCE } from './approved.ts';
+import { EXEMPT, gapsOf } from './exempt.ts';
 import { differencesOf, type Difference, type Facts } from './facts.ts';
 
 const USAGE =
@@ -30,6 +31,8 @@ const [pattern] = positionals;
 const approved = from === RELEASES[APPROVED_SINCE].version && to === undefined ? APPROVED : [];
 const used = new Set<Approval>();
 
+if (pattern === undefined) await checkCoverage();
+
 await using stack = new AsyncDisposableStack();
 const workers = [await start(from), await start(to)] as const;
 const [all] = await onBoth<string[]>('list', full);
@@ -51,6 +54,15 @@ console.log(`\n${String(failures)} programs have a difference that is not listed
 if (failures > 0 || unused.length > 0) {
   console.log('Restore the behaviour, or update test/standalone/comparison/approved.ts.');
   process.exitCode = 1;
+}
+
+async function checkCoverage(): Promise<void> {
+  // Loading the compiler takes longer than a run of a few programs.
+  const { uncalledMethods } = await import('./coverage.ts');
+  const gaps = gapsOf(uncalledMethods(), EXEMPT);
+  if (gaps.length === 0) return;
+  console.error(['test/standalone/comparison is incomplete.', ...gaps].join('\n'));
+  process.exit(1);
 }
 
 /** @param version - a released version, or undefined for the checkout */

@@ -6,6 +6,7 @@ import type { Facts } from './facts.ts';
 import { calls, teardowns } from './programs/calls.ts';
 import { generatedCallers } from './programs/generated.ts';
 import { memory } from './programs/memory.ts';
+import { methods, UNFINISHED } from './programs/methods.ts';
 import { survival } from './programs/survival.ts';
 import { transport } from './programs/transport.ts';
 import { genericName, type Program } from './stage.ts';
@@ -29,6 +30,7 @@ function list(isFull: boolean): string[] {
     ...generatedCallers(build, isFull ? 100 : 8),
     ...survival(isFull),
     ...transport(isFull),
+    ...methods(),
   ];
   for (const program of all) programs.set(program.name, program);
   if (programs.size < all.length) throw new Error('two programs have the same name');
@@ -41,6 +43,9 @@ async function run({ name, seed }: { name: string; seed: number }): Promise<Fact
   installVirtualGlobals(seed);
   unhandledRejections = 0;
   const facts = await program.run(build, seed);
+  // A release may lack a method. In the checkout, the calls after a failure would count as covered without running.
+  if (facts[UNFINISHED] && !process.env.LEASEHOLD_COMPARED_BUILD)
+    throw new Error(`"${name}" did not finish: ${JSON.stringify(facts, undefined, 2)}`);
   return { ...facts, 'unhandled rejections': unhandledRejections };
 }
 

@@ -5,6 +5,7 @@ import { COMMITS } from '../../../harness/util/releases.ts';
 import { explains, type Approval } from '../comparison/approval.ts';
 import { APPROVED, APPROVED_SINCE } from '../comparison/approved.ts';
 import { loadBuild } from '../comparison/build.ts';
+import { gapsOf } from '../comparison/exempt.ts';
 import { differencesOf, type Facts } from '../comparison/facts.ts';
 import { calls } from '../comparison/programs/calls.ts';
 
@@ -58,4 +59,13 @@ it('each compared entry point runs its work', async () => {
   }
   // This one is rejected, because its enclosing hold has expired.
   expect(idle).toEqual(['@Locked as a cleanup returns, alone, long-lived']);
+});
+
+it('an uncalled method needs an exemption, and an exemption needs an uncalled method', () => {
+  const exempt = [{ methods: /^Lock\.status$/, reason: 'any' }];
+  expect(gapsOf(['Lock.status'], exempt)).toEqual([]);
+  expect(gapsOf(['Lock.run'], exempt)).toEqual([
+    expect.stringContaining('No program calls Lock.run'),
+    expect.stringContaining('remove it'),
+  ]);
 });

@@ -6,27 +6,30 @@ import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 import { FAULTS, ONSET_MS } from '../../sweep/faults.ts';
 import { FaultyServer } from '../../sweep/server.ts';
 import { installVirtualGlobals, sleep } from '../../sweep/virtual-globals.ts';
+import type { Build } from '../build.ts';
 import { noteEvent, type Program } from '../stage.ts';
 import { Trace, withoutInspection } from '../trace.ts';
 
-const kubeconfig = join(import.meta.dirname, '../../sweep/kubeconfig.yaml');
+export const kubeconfig = join(import.meta.dirname, '../../sweep/kubeconfig.yaml');
 
 interface Stage {
+  readonly build: Build;
+  readonly trace: Trace;
   readonly server: FaultyServer;
   readonly time: VirtualTime;
   readonly connect: (name: string) => Promise<Leasehold>;
 }
 
-function overHttp(name: string, play: (stage: Stage) => Promise<void>): Program {
+export function overHttp(name: string, play: (stage: Stage) => Promise<void>): Program {
   return {
     name,
-    async run({ library }, seed) {
+    async run(build, seed) {
       const time = installVirtualGlobals(seed);
       const server = new FaultyServer(seed);
       Object.assign(Agent.prototype, { createConnection: () => server.accept() });
       const trace = new Trace(() => time.now);
       const connect: Stage['connect'] = async (process) => {
-        const client = await library.connect({
+        const client = await build.library.connect({
           kubeconfig,
           checkPermissions: false,
           onEvent: (event) => noteEvent(trace, process, event),
@@ -34,7 +37,7 @@ function overHttp(name: string, play: (stage: Stage) => Promise<void>): Program 
         await time.settled(client.lock('warm-up').run(() => undefined));
         return trace.wrap(process, client);
       };
-      await play({ server, time, connect });
+      await play({ build, trace, server, time, connect });
       trace.count('everybody sends requests', server.requests);
       return { ...trace.facts };
     },
