@@ -28,6 +28,11 @@ function runInBash(url: string, ...words: readonly string[]): Program {
   return Program.spawn('bash', ['-euc', script, 'bash', ...words], env);
 }
 
+function runWithBrokenStderr(words: string): Program {
+  const script = `source '${CLIENT}'; exec 2> >(:); wait $!; leasehold_run ${words}`;
+  return Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: sidecar.url });
+}
+
 describe.concurrent('leasehold_run in bash', () => {
   it("runs a command under a lock and returns the command's exit code", async () => {
     const lock = cluster.node.lock('invoices/ü/bash');
@@ -50,15 +55,20 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
-  it.each([
-    ['a missing unit', '--atLeast 1', 'exit 7'],
-    ['leftover processes', '', 'sleep 600 & exit 7'],
-  ])('survives a warning about %s if stderr is a broken pipe', async (lock, options, work) => {
-    const script = `source '${CLIENT}'; exec 2> >(:); wait $!
-      leasehold_run ${options} '${lock}' sh -c '${work}'`;
-    const program = Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: sidecar.url });
-    expect((await program.finished).code).toBe(7);
-    expect((await cluster.node.lock(lock).status()).held).toBe(false);
+  it('queues after a warning about a unit, even if stderr is a broken pipe', async () => {
+    const lock = cluster.node.lock('no-unit');
+    const held = await lock.acquire();
+    const { finished } = runWithBrokenStderr('--wait 5m --atMost 999 no-unit true');
+    const queued = untilWaitedFor(lock).then(() => 'queued');
+    expect(await Promise.race([queued, finished])).toBe('queued');
+    await held.release();
+    await finished;
+  });
+
+  it('releases after a warning about leftover processes, even if stderr is a broken pipe', async () => {
+    const { finished } = runWithBrokenStderr("leftover sh -c 'sleep 600 & exit 7'");
+    expect((await finished).code).toBe(7);
+    expect((await cluster.node.lock('leftover').status()).held).toBe(false);
   });
 
   it('waits for a try while the sidecar observes a dead holder', async () => {

@@ -2,10 +2,15 @@
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../../../harness/util/random.ts';
 import { Leasehold, type Lock } from '../../../src/index.ts';
+import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import { readRequest } from '../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
-import { TestCluster } from '../../../src/testing/index.ts';
+import { ApiHandler, TestCluster } from '../../../src/testing/index.ts';
+import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
+import { pause } from '../../../src/util/clock.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FORBIDDEN, on, outcomeOf, sleep } from './world/helpers.ts';
 import { World } from './world/world.ts';
@@ -62,24 +67,31 @@ describe('a caller that asks for a release gets the lock before the work that yi
   });
 
   it('through the sidecar, even if the caller is the slower program', async () => {
-    const { world, time, a } = withLatency(10);
+    const time = new VirtualTime();
+    const clock = new VirtualHost(time);
+    const handler = new ApiHandler({ clock, random: seeded(1), tokenKey: 'key' });
+    class SlowRequests extends DirectRequests {
+      override request<T>(request: KubeRequest) {
+        return pause(clock, 10).then(() => super.request<T>(request));
+      }
+    }
     const client = new Leasehold(
-      a.requests,
-      { clock: a.host, random: seeded(1), observe: () => undefined },
+      new SlowRequests(handler, clock, handler.tokens.ofUser('pod')),
+      { clock, random: seeded(2), observe: () => undefined },
       { namespace: 'default', identity: { name: 'pod', owner: undefined }, ttl: 15 },
       () => undefined,
     );
     const sidecar = new Sidecar(client, () => undefined);
     const { signal: gone } = new AbortController();
-    const send = (method: string, url: string) =>
-      sidecar.handle(readRequest(method, url, ''), { arrivedAt: client.clock.now(), gone });
+    const send = async (method: string, url: string) =>
+      sidecar.handle(readRequest(method, url, ''), { arrivedAt: clock.now(), gone });
     await time.settled(send('POST', '/locks/x?id=work'));
     const again = send('GET', '/locks/x/work?wait=10s')
       .then(() => send('DELETE', '/locks/x/work'))
       .then(() => send('POST', '/locks/x?id=again'));
     await time.advance(2_000);
     const urgent = send('POST', '/release-requests/x')
-      .then(() => sleep(world, 30))
+      .then(() => pause(clock, 30))
       .then(() => send('POST', '/locks/x?id=urgent'));
     const { json } = await time.settled(Promise.race([again, urgent]));
     expect(json).toMatchObject({ id: 'urgent', releaseRequested: null });
