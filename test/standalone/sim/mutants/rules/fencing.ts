@@ -98,7 +98,10 @@ export const fencing: Rules = {
           const { attempt } = this.#grant;
           attempt.leave();
           const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
-          return this.#target.releases?.add(attempt.id, send) ?? send();
+          const start = (): Promise<boolean> => this.#target.releases?.add(attempt.id, send) ?? send();
+          if (!this.#postponeRelease) return start();
+          const releasing = this.#postponeRelease().then(start);
+          return this.#target.context.postponedReleases.track(attempt.lease, releasing);
         `,
         replace: `
           const confirmed = await release(this.#target, this.#grant.attempt);
