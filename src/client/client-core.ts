@@ -18,6 +18,7 @@ import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.t
 import { LabelPolicy } from '../primitives/lock/label-policy.ts';
 import { LeaveSpreader } from '../primitives/lock/leave-spreader.ts';
 import { Locks } from '../primitives/lock/locks.ts';
+import { PostponedReleases } from '../primitives/lock/postponed-releases.ts';
 import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { Schedules } from '../primitives/schedule/job.ts';
 import { AllShards } from '../primitives/shards/shards.ts';
@@ -120,6 +121,7 @@ export class ClientCore {
       holdWatches: { left: MAX_HOLD_WATCHES },
       labelPolicy: new LabelPolicy(deps.clock),
       leaves: new LeaveSpreader(this.#ending.signal),
+      postponedReleases: new PostponedReleases(),
       reportedDeadlocks: new Set<string>(),
       tasks: new TaskTracker(),
       status: statusReader({ api, requests, clock: deps.clock }, this.#ending.signal),

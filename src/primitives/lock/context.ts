@@ -10,6 +10,7 @@ import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { LabelPolicy } from './label-policy.ts';
 import type { LeaveSpreader } from './leave-spreader.ts';
+import type { PostponedReleases } from './postponed-releases.ts';
 import type { ReleaseBatch } from './release-batch.ts';
 
 export type { Attempt };
@@ -30,6 +31,7 @@ export interface LockContext {
   readonly holdWatches: { left: number };
   readonly labelPolicy: LabelPolicy;
   readonly leaves: LeaveSpreader;
+  readonly postponedReleases: PostponedReleases;
   readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The deadlocks that have already been reported. */

@@ -12,4 +12,15 @@ export const APPROVED: readonly Approval[] = [
     programs: /./,
     facts: / emits leader-returned(-early)? rises$/,
   },
+  {
+    kind: 'correction',
+    change: 'A caller that asks its own process for a release goes before the work that yields.',
+    programs: /^methods: requestRelease, then run/,
+    facts:
+      /(TIMEOUT|wait-failed|\(ms\)) falls$| (acquired|released|waiting|granted|callback|resolves) rises$/,
+    test: {
+      file: 'standalone/virtual/own-release-request.test.ts',
+      title: 'a caller that asks for a release gets the lock before the work that yields',
+    },
+  },
 ];
