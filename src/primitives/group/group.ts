@@ -9,7 +9,7 @@ import { parseRecord, recordIn } from '../../protocol/record.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import { acquire } from '../lock/acquisition.ts';
+import { acquire } from '../lock/acquire.ts';
 import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
 import { removeStaleEntry, mayRemain } from '../lock/release.ts';
 import {

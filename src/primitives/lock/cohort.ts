@@ -5,7 +5,7 @@ import { closed, type LeaseholdError } from '../../util/errors.ts';
 import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { OVERLOADED } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
-import { acquire } from './acquisition.ts';
+import { acquire } from './acquire.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { watchDeadlocks } from './deadlock-watch.ts';
 import { heldBy } from './held-by.ts';

@@ -89,7 +89,7 @@ export const locks: Rules = {
     rule: 'holds, if its session is valid after it has read this',
     without:
       'A process stops for a while after it has read its grant. Then it holds a lock that others have had since.',
-    file: 'src/primitives/lock/acquisition.ts',
+    file: 'src/primitives/lock/acquire.ts',
     find: 'grant?.attempt.session.valid === true',
     replace: 'grant !== undefined',
     shownBy: { program: 'mutex' },

@@ -1,0 +1,65 @@
+import { abortedError, Acquisition, createInTurn, type Step } from './acquisition.ts';
+import type { Attempt, Grant, LockTarget } from './context.ts';
+import type { Rejoined } from './rejoin.ts';
+import { release } from './release.ts';
+
+interface AcquireOptions {
+  /** Called with each attempt, before `acquire()` sends a request for it. */
+  readonly onAttempt: (attempt: Attempt) => void;
+  /**
+   * Runs one step of the acquisition in the async context of the first waiting caller. A different caller may be first
+   * at the next step.
+   */
+  readonly step?: Step;
+  /** The first attempt, if the previous release of this process has already started one. */
+  readonly rejoined?: Rejoined | undefined;
+}
+
+/**
+ * Acquires the lock, waiting as long as necessary. If the session is lost meanwhile, retries with a new session.
+ *
+ * @throws LeaseholdError `ABORTED` when `signal` has aborted and the entry was removed; `FOREIGN_LEASE`,
+ *   `UNREADABLE_RECORD`, or a rejection by the API server
+ */
+export async function acquire(
+  target: LockTarget,
+  signal: AbortSignal,
+  data: string | undefined,
+  { onAttempt, step = (task) => task(), rejoined }: AcquireOptions,
+): Promise<Grant> {
+  if (rejoined) {
+    const { attempt } = rejoined;
+    onAttempt(attempt);
+    const grant = await new Acquisition(target, attempt, signal, step, rejoined).run();
+    if (isUsable(grant)) return grant;
+    await endLostAttempt(target, attempt);
+  }
+  for (;;) {
+    const session = await target.context.sessions.current(signal);
+    if (!session || signal.aborted) throw abortedError();
+    const attempt = session.newAttempt(target.name.lease, data);
+    onAttempt(attempt);
+    const { view } = target;
+    const mayBeFree = !view.watching && !view.state()?.lease;
+    // Fast path: most locks are free, so a single CREATE acquires them.
+    const created = mayBeFree ? await step(() => createInTurn(target, attempt, signal)) : undefined;
+    const grant =
+      created && !('failure' in created)
+        ? created
+        : await new Acquisition(target, attempt, signal, step, created).run();
+    if (isUsable(grant)) return grant;
+    await endLostAttempt(target, attempt);
+  }
+}
+
+/** The session may have expired while the lock was granted, for example during a process pause. */
+function isUsable(grant: Grant | undefined): grant is Grant {
+  return grant?.attempt.session.valid === true;
+}
+
+async function endLostAttempt(target: LockTarget, attempt: Attempt): Promise<void> {
+  attempt.leave();
+  // If the session was deleted, remove its entry from the lock. Otherwise other processes would wait a full TTL for
+  // the entry to expire.
+  if (attempt.session.isDeleted) await release(target, attempt);
+}
