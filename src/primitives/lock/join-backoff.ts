@@ -6,10 +6,11 @@ import { CrowdBackoff, MAX_BACKOFF_MS, MAX_IDLE_MS, SHORT_QUEUE } from './crowd-
 import { RecordActivity } from './record-activity.ts';
 
 /**
- * This many arrivals prove a crowd. So do half as many in a queue of this length. Conflicts and latency prove nothing:
- * a busy lock and a slow network cause them too.
+ * This many arrivals prove a crowd; fewer do if the queue is long. Conflicts and latency prove nothing: a busy lock and
+ * a slow network cause them too.
  */
-const CROWD_SIZE = 20;
+const CROWD_ARRIVALS = { always: 30, inLongQueue: 10 };
+const LONG_QUEUE = 20;
 /** The end of the probing window is this many times as likely as its start, so that only a few of hundreds go first. */
 const PROBE_SKEW = 256;
 /** Each of the first arrivals extends the window by half a round trip, in which the next ones can show. */
@@ -184,7 +185,7 @@ export class JoinBackoff {
   #probe({ activity, since, fraction, earlierArrivals }: Probing, isFree: boolean): number {
     const { arrivals } = activity;
     const waiting = this.#record?.queue.length ?? 0;
-    if (arrivals >= (waiting >= CROWD_SIZE ? CROWD_SIZE / 2 : CROWD_SIZE)) {
+    if (arrivals >= (waiting >= LONG_QUEUE ? CROWD_ARRIVALS.inLongQueue : CROWD_ARRIVALS.always)) {
       const crowd = new CrowdBackoff(this.#target.context.deps, activity, this.#roundTripMs);
       this.#state = { kind: 'crowded', activity, crowd };
       return crowd.checkAt;

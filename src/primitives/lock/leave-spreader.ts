@@ -29,7 +29,10 @@ export class LeaveSpreader {
   tryLeave(target: LockTarget, attempt: Attempt): Promise<boolean> | undefined {
     // A caller whose wait has timed out may exit at once, and so would drop a delayed leave.
     if (!this.#closing.aborted && target.spec.contenders !== 'many') return undefined;
-    const record = target.view.synced ? recordIn(target.view.state()?.lease) : undefined;
+    const record =
+      target.view.synced && attempt.session.valid
+        ? recordIn(target.view.state()?.lease)
+        : undefined;
     if (!record || sizeOf(record) <= MAX_SMALL_RECORD || !blocksNobody(record, attempt))
       return undefined;
     return this.#tryLeave(target, attempt, record);
