@@ -9,6 +9,8 @@ export interface Clients {
   /** The path of the library's entry point. */
   readonly library: string;
   readonly namespace: string;
+  /** In milliseconds. */
+  readonly ttl: number;
   readonly pods: readonly { readonly name: string; readonly kubeconfig: string }[];
 }
 
@@ -46,10 +48,10 @@ async function loop(client: Library.Leasehold, pauseMs: number): Promise<number>
 }
 
 serve({
-  async connect({ library, namespace, pods }: Clients) {
+  async connect({ library, namespace, pods, ttl }: Clients) {
     const { connect } = (await import(pathToFileURL(library).href)) as typeof Library;
     for (const { name, kubeconfig } of pods) {
-      clients.push(await connect({ kubeconfig, namespace, identity: name, onEvent }));
+      clients.push(await connect({ kubeconfig, namespace, identity: name, ttl, onEvent }));
     }
   },
   run: (call: Call): Promise<Completion[]> =>

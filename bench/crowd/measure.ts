@@ -14,15 +14,7 @@ import type { Clients } from './library-worker.ts';
 import { MEANINGS, sample, type Sample } from './sample.ts';
 import { SCENARIOS, type Completion, type Scenario } from './scenarios.ts';
 
-const DEFAULT_RUNS = [
-  'lock:30',
-  'lock:100',
-  'lock:200',
-  'lock:300',
-  'lock:500',
-  'busy:100',
-  'mixed:100',
-];
+const DEFAULT_RUNS = ['lock:30', 'lock:100', 'lock:200', 'lock:300', 'busy:100', 'mixed:100'];
 const PROCESSES = 4;
 const BYSTANDER_PAUSE_MS = 250;
 const SERVICE_ACCOUNT = 'crowd';
@@ -37,7 +29,7 @@ export async function measure(): Promise<Figure[]> {
   const { values, positionals } = parseArgs({
     args: process.argv.slice(3),
     allowPositionals: true,
-    options: { guard: { type: 'boolean', default: false } },
+    options: { guard: { type: 'boolean', default: false }, ttl: { type: 'string', default: '15' } },
   });
   const runs = (positionals.length > 0 ? positionals : DEFAULT_RUNS).map(parseRun);
   await using stack = new AsyncDisposableStack();
@@ -48,7 +40,10 @@ export async function measure(): Promise<Figure[]> {
     const namespace = values.guard
       ? (await Guarded.open()).namespace
       : await cluster.createNamespace();
-    const { crowd, bystanderMs, losses } = await runCrowd(cluster, namespace, scenario, size);
+    const { crowd, bystanderMs, losses } = await runCrowd(cluster, namespace, scenario, {
+      size,
+      ttl: Number(values.ttl) * 1_000,
+    });
     figures.push(
       ...figuresOf(name, crowd),
       {
@@ -85,13 +80,13 @@ async function runCrowd(
   cluster: ClusterAccess,
   namespace: string,
   { call, setup, released = 0, busy = 0 }: Scenario,
-  size: number,
+  { size, ttl }: { readonly size: number; readonly ttl: number },
 ): Promise<{ crowd: Sample; bystanderMs: number; losses: number }> {
   await using stack = new AsyncDisposableStack();
   const start = async (where: string, count: number, library = CHECKOUT): Promise<Worker> => {
     const worker = startWorker(stack, 'library-worker.ts');
     const pods = await createPods(cluster, where, `pod-${String(worker.pid)}`, count);
-    await worker.call('connect', { library, namespace: where, pods } satisfies Clients);
+    await worker.call('connect', { library, namespace: where, pods, ttl } satisfies Clients);
     return worker;
   };
   const workers: Worker[] = [];

@@ -234,6 +234,17 @@ describe('granting a held lock to waiters', () => {
     expect(Object.keys(settled.metadata.annotations ?? {})).toHaveLength(3);
   });
 
+  test('follows the old `seen` of a waiter that has joined late, by a conditional patch', async () => {
+    const [reader, late, queued] = await attempts(reads(victim), writes(other), reads(thief));
+    const locked = await createLockWith([reader], [queued]);
+    const { name, uid, resourceVersion } = locked.metadata;
+    const annotations = { [queueKey(late)]: `${late.text} seen=0` };
+    const join = { metadata: { uid, resourceVersion, annotations } };
+    const joined = accepted(await other.merge(name, join));
+    expect((await other.merge(name, join)).status).toBe(409);
+    await expectRejectedBy('order', thief, joined, grantTo(joined, queued));
+  });
+
   test('is rejected if the write skips or removes an earlier waiter', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await createLockWith([reader], [writer, late]);

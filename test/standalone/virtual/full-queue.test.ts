@@ -45,6 +45,17 @@ it('a process enters a full queue ahead of those that came later', async () => {
   await time.settled(waiting, 1_000);
 });
 
+it('a process whose late join conflicts still enters a full queue by its first `seen`', async () => {
+  const { world, time, b, fill, positionOfB } = await fillable();
+  const fillUp = (): void => fill(MAX_WAITERS, world.store.revision + 1);
+  world.injectOnce(on('b', 'patch', 'x'), { kind: 'slow', there: 50, back: 50 }, fillUp);
+  void b.acquire('x');
+  await time.advance(1_000);
+  const joins = world.requests.filter(on('b', 'patch', 'x'));
+  expect(joins.map(({ result }) => result?.kind)).toEqual(['refused', 'done']);
+  expect(positionOfB()).toBe(0);
+});
+
 it('a waiter that earlier ones push out of the queue leaves, and keeps its place', async () => {
   const { world, time, b, fill, positionOfB } = await fillable();
   void b.acquire('x');

@@ -2,6 +2,7 @@ import type { Rules } from '../mutant.ts';
 
 const REJOIN = { test: 'test/standalone/virtual/rejoin.test.ts' };
 const FULL_QUEUE = { test: 'test/standalone/virtual/full-queue.test.ts' };
+const CROWDS = { test: 'test/standalone/virtual/crowds.test.ts' };
 const FRONT_LABELS = { test: 'test/standalone/virtual/front-labels.test.ts' };
 
 export const busyLocks: Rules = {
@@ -148,5 +149,45 @@ export const busyLocks: Rules = {
     find: '!view.known || this.#scheduler.isStale',
     replace: '!view.known || (!view.isFiltered && this.#scheduler.isStale)',
     shownBy: FRONT_LABELS,
+  },
+  'newcomers-join-at-once': {
+    rule: 'The first write of a newcomer is conditional',
+    without: 'A crowd costs a quadratic number of tries.',
+    file: 'src/primitives/lock/join-backoff.ts',
+    find: "this.#target.spec.contenders !== 'few'",
+    replace: 'false',
+    shownBy: CROWDS,
+  },
+  'crowd-backoff-never-ends': {
+    rule: 'sends the patch, whatever that costs',
+    without: 'A waiter starves for as long as others arrive.',
+    file: 'src/primitives/lock/join-backoff.ts',
+    find: 'if (crowd.isOver) this.#open();',
+    replace: '',
+    shownBy: CROWDS,
+  },
+  'writer-backs-off-for-readers': {
+    rule: 'Readers are no arrivals for a writer',
+    without: 'Readers keep overtaking a writer.',
+    file: 'src/primitives/lock/record-activity.ts',
+    find: 'if (mode === this.#mode)',
+    replace: '',
+    shownBy: CROWDS,
+  },
+  'backoff-ignores-deadline': {
+    rule: 'It takes a free lock at once if its `timeout` would otherwise pass',
+    without: 'A call times out on a free lock.',
+    file: 'src/primitives/lock/join-backoff.ts',
+    find: 'this.#target.dueAt ?? Infinity',
+    replace: 'Infinity',
+    shownBy: CROWDS,
+  },
+  'delayed-leave-blocks': {
+    rule: 'as soon as the entry blocks a waiter',
+    without: 'A lock stays idle for a process that has left.',
+    file: 'src/primitives/lock/leave-spreader.ts',
+    find: 'blocking.abort();',
+    replace: ';',
+    shownBy: CROWDS,
   },
 };

@@ -99,9 +99,11 @@ export const fencing: Rules = {
           attempt.leave();
           const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
           const start = (): Promise<boolean> => this.#target.releases?.add(attempt.id, send) ?? send();
-          if (!this.#postponeRelease) return start();
-          const releasing = this.#postponeRelease().then(start);
-          return this.#target.context.postponedReleases.track(attempt.lease, releasing);
+          const { leaves, postponedReleases } = this.#target.context;
+          if (this.#postponeRelease) {
+            return postponedReleases.track(attempt.lease, this.#postponeRelease().then(start));
+          }
+          return leaves.tryLeave(this.#target, attempt)?.then(start) ?? start();
         `,
         replace: `
           const confirmed = await release(this.#target, this.#grant.attempt);
