@@ -30,9 +30,10 @@ export class RecordActivity {
   observe(record: LockRecord | undefined): boolean {
     const entries = record ? [...record.holders, ...record.queue] : [];
     const attemptIds = new Set(entries.map(({ id }) => id));
+    const stayed = [...attemptIds].filter((id) => this.#attemptIds.has(id)).length;
     const handovers = record?.lease.spec?.leaseTransitions ?? 0;
     this.#changes += Math.max(
-      attemptIds.symmetricDifference(this.#attemptIds).size,
+      attemptIds.size + this.#attemptIds.size - 2 * stayed,
       handovers - this.#handovers,
     );
     this.#attemptIds = attemptIds;

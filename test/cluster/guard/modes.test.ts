@@ -238,7 +238,7 @@ describe('granting a held lock to waiters', () => {
     const [reader, late, queued] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await createLockWith([reader], [queued]);
     const { name, uid, resourceVersion } = locked.metadata;
-    const annotations = { [queueKey(late)]: `${late.text} seen=0` };
+    const annotations = { [queueKey(late)]: late.text };
     const join = { metadata: { uid, resourceVersion, annotations } };
     const joined = accepted(await other.merge(name, join));
     expect((await other.merge(name, join)).status).toBe(409);

@@ -45,7 +45,7 @@ test("a holder's patch of its entry passes after another grant, and fails after 
   const { kubeconfig, held } = await acquire('patching');
   const record = recordIn(await readLease(cluster, namespace, 'patched'));
   const holder = record?.holders.find(({ session }) => session.startsWith('patching'));
-  if (!holder) throw new Error('the semaphore has no holder');
+  if (!record || !holder) throw new Error('the semaphore has no holder');
   await acquire('other');
 
   const { transport } = await openCluster({ kubeconfig });
