@@ -15,6 +15,11 @@ const LONG_QUEUE = 20;
 const PROBE_SKEW = 256;
 /** Each of the first arrivals extends the window by half a round trip, in which the next ones can show. */
 const SLOW_START_ARRIVALS = 6;
+/**
+ * This many arrivals do not extend a window that ends in a join, so that a few contenders lose little time. A waiter in
+ * its second window has already waited.
+ */
+const UNCOUNTED_ARRIVALS = { first: 1, second: 3 };
 /** A slow CREATE lengthens the window up to this, because others may still be queued in the API server. */
 const MAX_CREATE_MS = 1_000;
 /** A probing waiter creates a missing record within this time, because a CREATE that conflicts costs little. */
@@ -193,8 +198,9 @@ export class JoinBackoff {
     // Entering takes one write, and joining takes two. So a waiter that has met others tries to enter once more.
     const mayEnter = this.#target.spec.mode !== 'exclusive' && earlierArrivals === undefined;
     const entersAgain = mayEnter && isFree && arrivals > 0;
-    // Before a join, the arrival that has caused the conflict does not count, or a short queue would run empty.
-    const counted = mayEnter ? arrivals : Math.max(0, arrivals - (earlierArrivals ?? 0) - 1);
+    const { first, second } = UNCOUNTED_ARRIVALS;
+    const uncounted = earlierArrivals === undefined ? first : earlierArrivals + second;
+    const counted = mayEnter ? arrivals : Math.max(0, arrivals - uncounted);
     const dueAt = since + fraction * this.#windowMs(counted);
     if (dueAt <= this.#now && !entersAgain) this.#open();
     const quietSince = Math.max(this.#arrivalAt, this.#conflictAt);
