@@ -17,6 +17,10 @@ export const EXEMPT: readonly Exemption[] = [
     methods: /^testing\/(connectToServer$|(ApiServer|ApiHandler|WatchAnswer)\.)/,
     reason: 'The embedded API server is compared with a real one, in test/cluster/conformance.',
   },
+  {
+    methods: /^nestjs\/WhileLeading$/,
+    reason: 'The newest release does not have it. Add a program once a release does.',
+  },
 ];
 
 /** Returns a message for each uncalled method without an exemption, and for each exemption that is not needed. */
