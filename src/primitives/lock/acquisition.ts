@@ -218,7 +218,8 @@ export class Acquisition {
       if (failure.kind === 'refused' || !failure.isOverloaded)
         await this.#backOff(failure, 'create');
     } else if (this.#joinBackoff.isCrowded) {
-      await this.#afterConflict(roundTripMs);
+      this.#joinBackoff.onResponse(roundTripMs);
+      await this.#afterConflict();
     } else {
       // The Lease exists, so the lock is held. Mark the cache as stale, unless the watch has already delivered the Lease.
       this.#scheduler.onConflict(changes);
@@ -254,7 +255,7 @@ export class Acquisition {
   async #waitToJoin(delayMs: number): Promise<undefined> {
     if (this.#joinBackoff.shouldPoll && this.#target.view.suspendWatch()) {
       const roundTripMs = await this.#scheduler.pollAfter(delayMs, this.#signal);
-      if (roundTripMs !== undefined) this.#joinBackoff.onPolled(roundTripMs);
+      if (roundTripMs !== undefined) this.#joinBackoff.onResponse(roundTripMs);
     } else {
       await this.#scheduler.waitOutside(0, Math.min(delayMs, this.#monitor.nextCheckInMs));
     }
@@ -298,16 +299,18 @@ export class Acquisition {
     this.#joinedUid = record.uid;
     const sentAt = clock.now();
     const outcome = await write();
-    if (!this.#joinBackoff.isConditional || !isConflict(outcome)) return outcome;
+    if (!isConflict(outcome)) return outcome;
+    this.#joinBackoff.onResponse(clock.now() - sentAt);
+    if (!this.#joinBackoff.isConditional) return outcome;
     // Nothing was added, so a crowd that gives up need not send any leaves.
     if (!this.#attempt.doubtful) this.#joinedUid = earlierUid;
-    await this.#afterConflict(clock.now() - sentAt);
+    await this.#afterConflict();
     return undefined;
   }
 
-  async #afterConflict(roundTripMs: number): Promise<void> {
+  async #afterConflict(): Promise<void> {
     if (this.#joinBackoff.isCrowded) await this.#reread();
-    this.#joinBackoff.onConflict(roundTripMs, recordIn(this.#target.view.state()?.lease));
+    this.#joinBackoff.onConflict(recordIn(this.#target.view.state()?.lease));
   }
 
   async #join(record: LockRecord, seen: bigint): Promise<undefined> {

@@ -95,8 +95,7 @@ export class CrowdBackoff {
     this.#lastRoundTripMs = roundTripMs;
   }
 
-  onConflict(roundTripMs: number): void {
-    this.onResponse(roundTripMs);
+  onConflict(): void {
     this.#conflicts += 1;
     this.#scheduleCheck();
   }

@@ -129,20 +129,20 @@ export class JoinBackoff {
   /** All processes that have lost the race for a free lock now want to join, also those that have had it before. */
   onCreateConflict(roundTripMs: number): void {
     this.#createMs = Math.min(MAX_CREATE_MS, roundTripMs);
-    if (!this.hasConflicted) this.#restart();
+    if (this.hasConflicted) return;
+    this.#restart();
+    this.onResponse(roundTripMs);
   }
 
   /** @param latest - the cached record. In a crowd, it must have been read after the conflict */
-  onConflict(roundTripMs: number, latest: LockRecord | undefined): void {
-    this.#roundTripMs = roundTripMs;
+  onConflict(latest: LockRecord | undefined): void {
     this.#conflictAt = this.#now;
     const crowd = this.#crowd;
-    // Requests that take no time, as in a `TestCluster`, cannot overlap in the API server.
-    if (roundTripMs === 0) this.#open();
-    else if (!crowd) this.#startWindow();
+    if (!this.isConditional) return;
+    if (!crowd) this.#startWindow();
     // Processes that are known keep the record changing, so a conditional write might never succeed.
     else if (latest && !this.observe(latest) && crowd.hasFewArrivals) this.#open();
-    else crowd.onConflict(roundTripMs);
+    else crowd.onConflict();
   }
 
   /**
@@ -159,9 +159,12 @@ export class JoinBackoff {
     return Infinity;
   }
 
-  onPolled(roundTripMs: number): void {
+  /** Call it with the duration of each poll, and of each write that has conflicted. */
+  onResponse(roundTripMs: number): void {
     this.#roundTripMs = roundTripMs;
     this.#crowd?.onResponse(roundTripMs);
+    // Requests that take no time, as in a `TestCluster`, cannot overlap in the API server.
+    if (roundTripMs === 0) this.#open();
   }
 
   onJoined(): void {
