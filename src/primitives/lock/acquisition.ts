@@ -174,6 +174,8 @@ export class Acquisition {
       case 'absent':
         return this.#joinOrStayOut(found);
       case 'waiting':
+        // If a proxy has repeated a conditional join, the response was a conflict although the entry exists.
+        this.#joinedUid = found.record.uid;
         return this.#waitInQueue(found);
     }
   }

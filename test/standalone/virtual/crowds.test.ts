@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import type { LeasePatch } from '../../../src/kube/lease/lease-api.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { afterDeathsMs, CROWD_MS, RECOVERY_MS } from '../sim/scenarios/bounds.ts';
 import { ServerLoad } from '../sim/world/server-load.ts';
 import { CrowdedWorld, isConditional, SPECS } from './world/crowded.ts';
 import { must, on } from './world/helpers.ts';
+import { locked } from './world/locked.ts';
 
 describe('a crowd', () => {
   it.each(['lock', 'readers', 'semaphore'] as const)(
@@ -118,6 +120,20 @@ describe('a waiter that backs off', () => {
     await world.time.advance(CROWD_MS - 5_000);
     expect(world.b.eventsOf('waiting')).toMatchObject([{ position: 0 }]);
   });
+});
+
+it('a waiter that gives up removes its entry, although a proxy has repeated its join and got a conflict', async () => {
+  const { world, time, b } = await locked();
+  world.inject((request) => {
+    if (!isConditional(request)) return undefined;
+    world.store.patch('x', request.body as LeasePatch);
+    return { kind: 'slow', there: 5, back: 5 };
+  });
+  const waiting = b.acquire('x', { timeout: 1_000 });
+  await time.advance(500);
+  expect(world.queue('x')).toHaveLength(1);
+  await expect(time.settled(waiting)).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect(world.queue('x')).toEqual([]);
 });
 
 it('a writer does not back off for a crowd of readers', async () => {
