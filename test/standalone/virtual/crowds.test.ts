@@ -108,7 +108,8 @@ describe('a waiter that backs off', () => {
     await world.time.advance(7_900);
     expect(world.b.eventsOf('waiting')).toEqual([]);
     await arrivals.end();
-    expect((await world.time.settled(waiting)).valid).toBe(true);
+    const outcomes = await world.time.settled(Promise.allSettled([waiting]));
+    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled']);
   });
 
   it('joins within the time limit although each of its writes meets an arrival', async () => {

@@ -69,6 +69,20 @@ it('a waiter that earlier ones push out of the queue leaves, and keeps its place
   expect(positionOfB()).toBe(0);
 });
 
+it('a late patch that leaves a full queue does not remove the waiter once it holds the lock', async () => {
+  const { world, time, b, held, fill } = await fillable();
+  const waiting = b.acquire('x');
+  await time.advance(100);
+  world.injectOnce(on('b', 'patch', 'x'), { kind: 'late', after: 20, lands: 5_000 });
+  fill(MAX_WAITERS, 1);
+  await time.advance(1_000);
+  fill(0, 1);
+  await time.settled(held.release());
+  const next = await time.settled(waiting, 1_000);
+  await time.advance(5_000);
+  expect(next.valid).toBe(true);
+});
+
 it('a waiter that fails to leave a full queue does not retry at once', async () => {
   const { world, time, b, fill } = await fillable();
   void b.acquire('x');

@@ -209,7 +209,7 @@ export const locks: Rules = {
     find: 'annotations: { [QUEUE_PREFIX + attempt.id]: null }',
     replace:
       'annotations: { [QUEUE_PREFIX + attempt.id]: null, [HOLDER_PREFIX + attempt.id]: null }',
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/virtual/full-queue.test.ts' },
   },
   'cancel-ignores-grant': {
     rule: 'If the response shows that it was granted meanwhile, the client releases it',
