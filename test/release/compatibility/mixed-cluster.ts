@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { judge, type Checker } from '../../cluster/chaos/checker.ts';
 import { merged, type RecordedProcess } from '../../cluster/chaos/merge.ts';
-import { Program, eventually, type Finished } from '../../../harness/process/program.ts';
+import { Program, type Finished } from '../../../harness/process/program.ts';
 import { Worker } from '../../../harness/process/worker.ts';
 import { DAILY_CRON } from '../../support/daily.ts';
 import type { ApplicationSettings, Work } from './application.ts';
@@ -126,7 +126,7 @@ export class MixedCluster implements AsyncDisposable {
     const ports = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
     const server = this.start(version, 'server', LOCK_SERVERS, ...ports, ...options);
     this.#lockServers.push(server);
-    await eventually('the lock server', () => /serves orders/.test(server.errors));
+    await server.printedToStderr(/serves orders/);
     return server;
   }
 
