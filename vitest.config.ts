@@ -171,9 +171,10 @@ export default defineConfig({
       ...TESTED_COMMITS.map((commit) => ({
         name: `compatibility-${commit}`,
         include: ['test/release/compatibility/**/*.test.ts'],
-        exclude: RELEASES[commit].without.map(
-          (name) => `test/release/compatibility/${name}.test.ts`,
-        ),
+        exclude: [
+          TIMING,
+          ...RELEASES[commit].without.map((name) => `test/release/compatibility/${name}.test.ts`),
+        ],
         globalSetup: ['test/release/compatibility/builds.ts'],
         ...ioBound,
         ...timeouts,
