@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
@@ -25,7 +25,9 @@ it.for(TESTED_COMMITS)(
     for (let index = 0; index < 24; index += 1) {
       for (const [version, { connect }] of Object.entries({ released, current })) {
         const identity = `${version}-${String(index)}`;
-        clients.push(await connect({ kubeconfig, namespace, identity, ttl: LONG_TTL }));
+        const client = await connect({ kubeconfig, namespace, identity, ttl: LONG_TTL });
+        onTestFinished(() => client.close());
+        clients.push(client);
       }
     }
 
