@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { noResponse } from '../../../src/kube/outcome.ts';
 import { CircuitBreaker } from '../../../src/kube/transport/circuit-breaker.ts';
+import { pause } from '../../../src/util/clock.ts';
 import { DONE, ManualRequests } from './manual-requests.ts';
 
 const WRITE = { method: 'PUT', path: '/x' } as const;
@@ -22,6 +23,31 @@ it('sends at most two probes a second while writes fail on a server that respond
   const probes = requests.sent.filter(({ method }) => method === 'GET');
   expect(probes.map(({ at }) => at)).toEqual([0, 500, 1_000, 1_500]);
 });
+
+it.each([
+  { latencyMs: 5, opensAfterMs: 2_000 },
+  { latencyMs: 1_000, opensAfterMs: 6_000 },
+  { latencyMs: 7_000, opensAfterMs: 17_500 },
+])(
+  'opens after $opensAfterMs ms of silence if the last renewal took $latencyMs ms',
+  async ({ latencyMs, opensAfterMs }) => {
+    const { requests, time, breaker } = breakerOn(() => undefined);
+    let isSilent = false;
+    vi.spyOn(requests, 'request').mockImplementation(async ({ onSent, deadline = 0 }) => {
+      onSent?.();
+      await pause(requests.clock, isSilent ? deadline : latencyMs);
+      return isSilent ? noResponse(new Error('timeout')) : DONE;
+    });
+    await time.settled(breaker.request({ ...WRITE, lane: 'heartbeats' }));
+
+    isSilent = true;
+    void breaker.request({ ...WRITE, deadline: 7_500 });
+    await time.advance(opensAfterMs - 1);
+    expect(breaker.outage()).toBeUndefined();
+    await time.advance(1);
+    expect(breaker.outage()).toBeDefined();
+  },
+);
 
 describe('an open circuit', () => {
   async function opened() {
