@@ -33,10 +33,14 @@ it.each([
   async ({ latencyMs, opensAfterMs }) => {
     const { requests, time, breaker } = breakerOn(() => undefined);
     let isSilent = false;
-    vi.spyOn(requests, 'request').mockImplementation(async ({ onSent, deadline = 0 }) => {
+    vi.spyOn(requests, 'request').mockImplementation(async ({ method, onSent, deadline = 0 }) => {
       onSent?.();
-      await pause(requests.clock, isSilent ? deadline : latencyMs);
-      return isSilent ? noResponse(new Error('timeout')) : DONE;
+      if (isSilent) {
+        await pause(requests.clock, deadline);
+        return noResponse(new Error('timeout'));
+      }
+      if (method === 'PUT') await pause(requests.clock, latencyMs);
+      return DONE;
     });
     await time.settled(breaker.request({ ...WRITE, lane: 'heartbeats' }));
 
