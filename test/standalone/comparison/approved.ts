@@ -23,4 +23,16 @@ export const APPROVED: readonly Approval[] = [
       title: 'a caller that asks for a release gets the lock before the work that yields',
     },
   },
+  {
+    kind: 'correction',
+    // The order differs only by microtasks, so it shows only where requests take no time.
+    change:
+      "A crowd backs off. A join can overtake the holder's write of the same instant, which is retried.",
+    programs: /^generated callers (52 of write\.run in Leases|(29|50) of @Locked)$/,
+    facts: /^a sends (GET|PUT) (invoices|x) rises$/,
+    test: {
+      file: 'standalone/virtual/crowds.test.ts',
+      title: 'gets through %s with few tries in etcd',
+    },
+  },
 ];
