@@ -125,7 +125,7 @@ export const outages: Rules = {
     shownBy,
   },
   'blocked-loop-is-overdue': {
-    rule: 'or in a blocked event loop does not count',
+    rule: 'or in a blocked event loop does not make a request overdue',
     without: 'Each pause of the process causes probes and hedges.',
     file: OVERDUE,
     find: 'isLate ? waitedMs : waitedMs + STEP_MS',
