@@ -62,6 +62,11 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  '7759c54efa6d': {
+    version: '0.8.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;

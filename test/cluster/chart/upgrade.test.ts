@@ -79,25 +79,24 @@ test('--reuse-values from a release without Pod locks leaves them off, and one v
   await site.helm('uninstall', 'reused', '-n', home);
 });
 
-test.each(tested('0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e', 'c2038838', 'ac67dd7e'))(
-  'an upgrade from commit %s, and its rollback, keep Pod locks on',
-  async (commit) => {
-    const home = await site.cluster.createNamespace();
-    const released = await chartOf(commit);
-    for (const [command, ...words] of [
-      ['install', released, '--set', 'operator.podLocks=true'],
-      ['upgrade', chart, '--reuse-values'],
-      ['rollback'],
-    ] as const) {
-      await site.helm(command, 'locking', ...words, '-n', home);
-      const kinds = 'deployments,validatingadmissionpolicybindings';
-      const selector = 'app.kubernetes.io/instance=locking';
-      const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
-      for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
-    }
-    await site.helm('uninstall', 'locking', '-n', home);
-  },
-);
+test.each(
+  tested('0a7593e4', '8df0b695', 'ae1e30f1', '351b9b4e', 'c2038838', 'ac67dd7e', '7759c54e'),
+)('an upgrade from commit %s, and its rollback, keep Pod locks on', async (commit) => {
+  const home = await site.cluster.createNamespace();
+  const released = await chartOf(commit);
+  for (const [command, ...words] of [
+    ['install', released, '--set', 'operator.podLocks=true'],
+    ['upgrade', chart, '--reuse-values'],
+    ['rollback'],
+  ] as const) {
+    await site.helm(command, 'locking', ...words, '-n', home);
+    const kinds = 'deployments,validatingadmissionpolicybindings';
+    const selector = 'app.kubernetes.io/instance=locking';
+    const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
+    for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
+  }
+  await site.helm('uninstall', 'locking', '-n', home);
+});
 
 /** Returns those of the commits that `LEASEHOLD_RELEASES` selects. */
 function tested(...commits: readonly string[]): string[] {
