@@ -63,6 +63,9 @@ export const OVERLOADED: Unknown = {
   retryAfter: undefined,
 };
 
+/** The outcome of a request that was not sent, to spare a struggling server another connection. */
+export const BACKED_OFF = noResponse('earlier requests have no response yet', false);
+
 export function isMissing(outcome: Outcome<unknown>): boolean {
   return outcome.kind === 'refused' && outcome.status === 404;
 }

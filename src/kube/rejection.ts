@@ -76,6 +76,11 @@ export function isRbacDenial(refused: Refused): boolean {
   return lacksPermission(refused) && NOT_AUTHORIZED.test(refused.message);
 }
 
+/** Whether the 429 comes from a replica that drains with `--shutdown-send-retry-after`, rather than from a busy one. */
+export function isShuttingDown({ status, message }: Refused): boolean {
+  return status === 429 && message.includes('apiserver is shutting down');
+}
+
 export function isQuotaDenial({ status, message }: Refused): boolean {
   return status === 403 && QUOTA_DENIAL.test(message);
 }

@@ -7,7 +7,13 @@ import { versionOf, type Lease } from '../protocol/lease.ts';
 import { microsecondAfter, nextRenewTime } from '../protocol/renew-time.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { LeaseApi, RequestLimits } from '../kube/lease/lease-api.ts';
-import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
+import {
+  BACKED_OFF,
+  isConflict,
+  isMissing,
+  type Failure,
+  type LeaseOutcome,
+} from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { RenewalLog } from './renewal-log.ts';
 
@@ -27,6 +33,8 @@ const BACKOFF = { maxMs: 5_000, jitter: [0.75, 1.25] } as const;
 const MIN_RETRY_MS = 200;
 /** Limits the open connections in a long outage. The first request of a renewal has no such limit. */
 const HEDGE_TIMEOUT_MS = 15_000;
+/** With less validity left, every hedge is sent. That leaves time for the slowest response that a hedge accepts. */
+const LAST_CHANCE_MS = HEDGE_TIMEOUT_MS + BACKOFF.maxMs * BACKOFF.jitter[1];
 
 /** The requests of one renewal. They name the same `resourceVersion`, so the API server stores at most one. */
 interface PendingRenewal {
@@ -54,6 +62,8 @@ export interface KeepAliveOwner {
   onRenewed?(lease: Lease): void;
   /** Called when a renewal is overdue. The owner loses the Lease at `until` unless a renewal succeeds before then. */
   onWarning(until: number): void;
+  /** Whether a loss would stop any work; true by default. */
+  isReliedOn?(): boolean;
   onLost(loss: Loss): void;
 }
 
@@ -256,6 +266,7 @@ export class KeepAlive {
   async #renew(pending: PendingRenewal): Promise<void> {
     const { signal } = pending.abort;
     const isHedge = pending.inFlight > 1;
+    let needsNewConnection = isHedge;
     const limits = (): RequestLimits => {
       const left = this.#validUntil - this.#clock.now();
       const deadline = isHedge ? Math.min(left, HEDGE_TIMEOUT_MS) : left;
@@ -263,7 +274,8 @@ export class KeepAlive {
         deadline,
         signal,
         lane: 'heartbeats',
-        needsNewConnection: isHedge,
+        needsNewConnection,
+        canWait: needsNewConnection ? this.#canHedgeWait(pending, left) : undefined,
         isCallerManaged: true,
       };
     };
@@ -288,8 +300,11 @@ export class KeepAlive {
       }
       if (outcome.kind === 'refused' || !outcome.sent) this.#unconfirmedRenewals.delete(renewTime);
       const hasChanged = isConflict(outcome) || isMissing(outcome);
+      // This connection works, and another one might lead to the replica that has stalled.
+      if (hasChanged) needsNewConnection = false;
       const isUnanswered =
-        outcome.kind === 'unknown' && outcome.sent && outcome.status === undefined;
+        outcome === BACKED_OFF ||
+        (outcome.kind === 'unknown' && outcome.sent && outcome.status === undefined);
       if (!hasChanged && !isUnanswered) {
         this.#log.failed(errorOf(outcome, `renew Lease ${this.#lease.metadata.name}`).message);
       }
@@ -298,6 +313,12 @@ export class KeepAlive {
       const shouldRetry = await this.#afterFailure(outcome, limits());
       if (!shouldRetry) return;
     }
+  }
+
+  /** Returns undefined for a hedge that must not back off at all, because it may save a hold. */
+  #canHedgeWait(pending: PendingRenewal, validForMs: number): RequestLimits['canWait'] {
+    if (validForMs > LAST_CHANCE_MS) return () => !pending.isOutdated;
+    return this.#owner.isReliedOn?.() === false ? () => false : undefined;
   }
 
   /** Handles a failed renewal, and returns whether to retry immediately. */

@@ -194,6 +194,7 @@ export class Session {
           onRenewed: () => {
             for (const notify of this.#whenRenewed.splice(0)) notify();
           },
+          isReliedOn: () => this.#isHolding,
           onLost: (loss) => this.#onLost(loss),
         },
       },
@@ -377,9 +378,12 @@ export class Session {
   }
 
   #onLost(loss: Loss): void {
-    const isHolding = [...this.#attempts.values()].some((attempt) => attempt.isReliedOn());
-    if (isHolding) this.#observe({ type: 'session-lost', session: this.name, ...loss });
+    if (this.#isHolding) this.#observe({ type: 'session-lost', session: this.name, ...loss });
     this.#lost.abort(loss);
+  }
+
+  get #isHolding(): boolean {
+    return [...this.#attempts.values()].some((attempt) => attempt.isReliedOn());
   }
 
   #renewal(lease: Lease, renewTime: string): Lease {

@@ -12,6 +12,7 @@ import type { Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing, type Outcome } from '../kube/outcome.ts';
+import type { CanWait } from '../kube/transport/transport.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { compareAndSwap, type Backoff } from '../kube/lease/compare-and-swap.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
@@ -36,6 +37,11 @@ export interface SessionOptions {
    * late.
    */
   readonly isWatched?: boolean;
+}
+
+interface CallerOptions {
+  readonly failsFast?: boolean;
+  readonly canWait?: CanWait | undefined;
 }
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
@@ -70,7 +76,7 @@ export class Sessions {
   readonly #views = new WeakMap<Session, LeaseView>();
   readonly #ending = new Map<Session, Promise<void>>();
   /** The callers that wait for a new session. A shared promise would keep those that give up in memory. */
-  readonly #callers = new Set<PromiseWithResolvers<Session> & { readonly failsFast: boolean }>();
+  readonly #callers = new Set<PromiseWithResolvers<Session> & CallerOptions>();
   readonly #closing = new AbortController();
   /**
    * Aborts a pending CREATE of a session a few seconds after `close()`. An immediate abort could leak a Lease that the
@@ -98,16 +104,18 @@ export class Sessions {
    * Returns a session for a new attempt, or undefined if `signal` aborts first. Retries while the API server cannot be
    * reached, unless the caller `failsFast`.
    */
-  async current(signal?: AbortSignal, { failsFast = false } = {}): Promise<Session | undefined> {
+  async current(signal?: AbortSignal, options: CallerOptions = {}): Promise<Session | undefined> {
     if (signal?.aborted) return undefined;
     if (this.#closing.signal.aborted) throw closed();
     const session = this.#current;
     if (session?.open) return session;
     if (session) this.#retire(session);
     this.#current = undefined;
-    const caller = { ...Promise.withResolvers<Session>(), failsFast };
+    const caller = { ...Promise.withResolvers<Session>(), ...options };
     this.#callers.add(caller);
-    this.#starting ??= inBackground(this.#deps.clock, () => this.#startForCallers());
+    this.#starting ??= inBackground(this.#deps.clock, () =>
+      this.#startForCallers(session?.valid === false),
+    );
     try {
       return await unlessAborted(caller.promise, signal);
     } finally {
@@ -191,9 +199,9 @@ export class Sessions {
     await Promise.all(this.#ending.values());
   }
 
-  async #startForCallers(): Promise<void> {
+  async #startForCallers(isReplacement: boolean): Promise<void> {
     try {
-      const session = await this.#start();
+      const session = await this.#start(isReplacement);
       for (const { resolve } of this.#callers) resolve(session);
     } catch (error) {
       for (const { reject } of this.#callers) reject(error);
@@ -201,7 +209,18 @@ export class Sessions {
     this.#starting = undefined;
   }
 
-  async #start(): Promise<Session> {
+  readonly #canCallersWait = (): boolean =>
+    !this.#closing.signal.aborted && [...this.#callers].every(({ canWait }) => canWait?.());
+
+  /** @param isReplacement - whether the previous session was lost */
+  async #start(isReplacement: boolean): Promise<Session> {
+    // Wait before the validity starts to count, or the session would expire before it is created.
+    const backoff =
+      isReplacement && this.#api.waitOutBackoff(this.#canCallersWait, this.#closing.signal);
+    if (backoff) {
+      await backoff;
+      if (isAborted(this.#closing.signal)) throw closed();
+    }
     const { clock, random } = this.#deps;
     const suffix = randomHex(random);
     const name = `${sessionPrefix(this.#options.identity)}-${suffix}`;
@@ -222,7 +241,7 @@ export class Sessions {
           // The CREATE succeeded but its response was lost, and someone has since revoked the session. No lock refers
           // to the session yet, so delete it and create a new session.
           void this.#api.remove(confirmed.body);
-          return this.#start();
+          return this.#start(true);
         }
         const session = this.#begin(suffix, confirmed.body, sentAt, retryPolicy);
         if (isAborted(this.#closing.signal)) {
@@ -232,7 +251,7 @@ export class Sessions {
         // If the response to the CREATE was slow, the session may have expired already.
         if (session.valid) return session;
         this.#retire(session);
-        return this.#start();
+        return this.#start(true);
       }
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
@@ -241,6 +260,7 @@ export class Sessions {
         if (failsFast) reject(errorOf(confirmed, `create ${what}`));
       }
       await pause(clock, delay, this.#closing.signal);
+      await this.#api.waitOutBackoff(this.#canCallersWait, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
   }
@@ -250,7 +270,12 @@ export class Sessions {
    * process, so the CREATE is safe to repeat.
    */
   async #createOnce(lease: Lease): Promise<Outcome<Lease>> {
-    const limits = { lane: 'heartbeats', signal: this.#abortCreate.signal } as const;
+    const limits = {
+      lane: 'heartbeats',
+      signal: this.#abortCreate.signal,
+      canWait: this.#canCallersWait,
+      retriedUntil: this.#closing.signal,
+    } as const;
     const created = await this.#api.create(lease, limits);
     if (created.kind === 'done') return created;
     const exists = created.kind === 'refused' && created.reason === 'AlreadyExists';
@@ -379,8 +404,17 @@ export class Sessions {
    */
   async #removeOrRevoke(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
     const { clock } = this.#deps;
-    const api = { ...this.#api, get: (name: string) => this.#api.get(name, LIMITS) };
     const { signal: shutdownSignal } = this.#closing;
+    const canWait = (): boolean => !shutdownSignal.aborted;
+    const retries = { canWait, retriedUntil: shutdownSignal };
+    const backOff = (): Promise<void> | undefined =>
+      canWait() ? this.#api.waitOutBackoff(canWait, shutdownSignal) : undefined;
+    const get = async (name: string): Promise<Outcome<Lease>> => {
+      await backOff();
+      return this.#api.get(name, { ...LIMITS, ...retries });
+    };
+    const api = { ...this.#api, get };
+    const writeLimits = { ...WRITE_LIMITS, ...retries };
     const retryPolicy = RetryPolicy.silent({ api, clock }, session.name);
     const backoff: Backoff = {
       onFailure: (failure, action) => {
@@ -393,10 +427,14 @@ export class Sessions {
       onConflict: () => retryPolicy.onConflict(),
       reset: () => retryPolicy.reset(),
     };
+    const backingOff = backOff();
+    if (backingOff) await backingOff;
+    // If the outage lasts, start with a read, whose timeout delays `close()` less than that of a write.
+    const known = backingOff && this.#api.outage() ? undefined : { lease };
     let left: Lease = lease;
     let tries = 0;
     const context = { api, clock, retryPolicy: backoff, shutdownSignal, timeoutMs: Infinity };
-    return compareAndSwap<Lease | undefined>(context, session.name, { lease }, (found) => {
+    return compareAndSwap<Lease | undefined>(context, session.name, known, (found) => {
       if (found?.metadata.uid !== session.uid) return { result: undefined };
       left = found;
       // Limit the number of tries. The API server may serve reads while all writes fail, and this loop would then never
@@ -404,12 +442,12 @@ export class Sessions {
       tries += 1;
       if (tries > MAX_TRIES) return { result: found };
       if (session.settled || (isOld && isSessionRevoked(found))) {
-        return { write: () => api.remove(found, WRITE_LIMITS), done: () => undefined };
+        return { write: () => api.remove(found, writeLimits), done: () => undefined };
       }
       if (isSessionRevoked(found)) return { result: found };
       const revoked = asRevoked(found, microTime(clock.wall()));
       return {
-        write: () => api.replace(revoked, WRITE_LIMITS),
+        write: () => api.replace(revoked, writeLimits),
         done: (response) => response as Lease,
       };
     }).catch(() => left);

@@ -6,7 +6,7 @@ import type { QuotaLag } from './quota-lag.ts';
 import { asLease } from './lease-shape.ts';
 import type { Done, LeaseOutcome, Outcome, Unknown } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
-import type { KubeRequest, Requests } from '../transport/transport.ts';
+import type { CanWait, KubeRequest, Requests } from '../transport/transport.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
 import { JSON_PATCH } from '../transport/request-body.ts';
@@ -45,6 +45,8 @@ export interface RequestLimits extends Pick<
   | 'queueSignal'
   | 'lane'
   | 'needsNewConnection'
+  | 'canWait'
+  | 'retriedUntil'
   | 'isCallerManaged'
   | 'priority'
   | 'dueAt'
@@ -91,7 +93,9 @@ export interface LeaseApi {
   /** See {@link Requests.isOverloaded}. */
   isOverloaded(): boolean;
   /** See {@link Requests.expectEvents}. */
-  expectEvents(): (() => void) | undefined;
+  expectEvents(canWait?: CanWait): (() => void) | undefined;
+  /** See {@link Requests.waitOutBackoff}. */
+  waitOutBackoff(canWait: CanWait, signal: AbortSignal): Promise<void> | undefined;
   readonly quotaLag: QuotaLag;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
@@ -159,7 +163,8 @@ export function leaseApi(
     recentErrors: new Map(),
     outage: () => requests.outage?.(),
     isOverloaded: () => requests.isOverloaded?.() ?? false,
-    expectEvents: () => requests.expectEvents?.(),
+    expectEvents: (canWait) => requests.expectEvents?.(canWait),
+    waitOutBackoff: (canWait, signal) => requests.waitOutBackoff?.(canWait, signal),
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),

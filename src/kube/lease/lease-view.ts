@@ -6,7 +6,8 @@ import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
 import { FallbackPoller } from './fallback-poller.ts';
 import type { WatchListener } from './lease-watch-connection.ts';
 import { LeaseWatch } from './lease-watch.ts';
-import { POLL_MS, WaitPoller } from './wait-poller.ts';
+import { POLL_MS, WaitPoller, type AwaitedLease } from './wait-poller.ts';
+import type { CanWait } from '../transport/transport.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
@@ -131,7 +132,7 @@ export class LeaseView {
     if (previous && previous.status.labelSelector === labelSelector) return;
     // A poll that waited for the end of an outage would compete with the renewals, and repeat what the new watch reports.
     const read = async (signal: AbortSignal): Promise<LeaseOutcome> =>
-      this.#api.outage() ?? this.read({ signal });
+      this.#api.outage() ?? this.read({ signal, retriedUntil: signal });
     const poller =
       labelSelector === undefined ? new FallbackPoller(this.#deps.clock, read) : undefined;
     const status = { labelSelector, poller, isSynced: false };
@@ -169,21 +170,24 @@ export class LeaseView {
    *
    * @param intervalMs - lengthens the poll interval, where many processes wait for one large Lease
    */
-  expectChange(intervalMs = (): number => POLL_MS): () => void {
-    return this.#waitPoller.add({ read: (lane) => void this.read({ lane }), intervalMs });
+  expectChange(intervalMs = (): number => POLL_MS, canWait?: CanWait): () => void {
+    return this.#waitPoller.add(this.#awaited(intervalMs, canWait));
   }
 
   /** Like {@link expectChange}, for the waiter of a lock. If it missed its grant, it would block all other waiters. */
-  expectGrant(intervalMs: () => number): () => void {
-    return this.#waitPoller.addUrgent({ read: (lane) => void this.read({ lane }), intervalMs });
+  expectGrant(intervalMs: () => number, canWait?: CanWait): () => void {
+    return this.#waitPoller.addUrgent(this.#awaited(intervalMs, canWait));
   }
 
   /** Watches the Lease and expects a change, until each caller has called its returned function. */
-  retain(): () => void {
+  retain(canWait?: CanWait): () => void {
     this.#retainCount += 1;
-    if (this.#retainCount === 1) this.#stopPolling = this.expectChange();
+    // The callers share the polls, and each states its own urgency.
+    if (this.#retainCount === 1) this.#stopPolling = this.expectChange(undefined, () => true);
+    const stopExpecting = this.#api.expectEvents(canWait);
     this.startWatch();
     return () => {
+      stopExpecting?.();
       this.#retainCount -= 1;
       if (this.#retainCount > 0) return;
       this.#stopPolling?.();
@@ -237,6 +241,10 @@ export class LeaseView {
     return WaitPoller.of(this.#api, this.#deps.clock);
   }
 
+  #awaited(intervalMs: () => number, canWait: CanWait | undefined): AwaitedLease {
+    return { read: (lane) => void this.read({ lane, canWait }), intervalMs, canWait };
+  }
+
   #listenerOf(status: WatchStatus): WatchListener {
     const { poller } = status;
     const isFiltered = status.labelSelector !== undefined;
@@ -257,7 +265,7 @@ export class LeaseView {
         if (wasRefused) this.#notify();
       },
       read: async (signal) => {
-        const outcome = await this.read({ signal });
+        const outcome = await this.read({ signal, retriedUntil: signal });
         if (outcome.kind === 'done' || isMissing(outcome)) established(!isFiltered);
         return outcome;
       },

@@ -1,5 +1,6 @@
 import { inBackground, type Clock } from '../../util/clock.ts';
 import type { Lane } from '../transport/sockets.ts';
+import type { CanWait } from '../transport/transport.ts';
 import type { LeaseApi } from './lease-api.ts';
 
 /** The shortest and the default interval between the reads of one awaited Lease. */
@@ -11,9 +12,10 @@ const MIN_GAP_MS = 3_000;
 /** This lane detects dead connections, and keeps the connection open on which a candidate takes over. */
 const SENTINEL_LANE = 'urgent';
 
-interface AwaitedLease {
+export interface AwaitedLease {
   readonly read: (lane: Lane) => void;
   readonly intervalMs: () => number;
+  readonly canWait: CanWait | undefined;
 }
 
 /**
@@ -41,7 +43,7 @@ export class WaitPoller {
 
   /** Polls the Lease in turn with the others, and probes for the end of an outage, until the returned function is called. */
   add(lease: AwaitedLease): () => void {
-    const stopExpecting = this.#api.expectEvents();
+    const stopExpecting = this.#api.expectEvents(lease.canWait);
     this.#polledAt.set(lease, this.#clock.now());
     if (this.#polledAt.size === 1) inBackground(this.#clock, () => this.#schedule(POLL_MS));
     return () => {

@@ -1,27 +1,30 @@
-import { LEASE_API_VERSION } from '../../protocol/lease.ts';
-import { ExponentialBackoff } from '../../util/backoff.ts';
-import { inBackground, pause, type Clock, type Random } from '../../util/clock.ts';
+import type { Clock, Random } from '../../util/clock.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
-import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
+import { BACKED_OFF, noResponse, type Outcome, type Unknown } from '../outcome.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
+import { Cooldown } from './cooldown.ts';
 import { Hedger } from './hedging.ts';
-import type { KubeRequest, Requests } from './transport.ts';
+import { Prober } from './prober.ts';
+import type { CanWait, KubeRequest, Requests } from './transport.ts';
 
-/** The probe reads this Lease, which need not exist. Unlike `/version`, that also needs etcd. */
-const PROBE_LEASE = 'leasehold-probe';
-const PROBE_BACKOFF = { initialMs: 1_000, maxMs: 2_000, jitter: [0.6, 1] } as const;
-const PROBE_TIMEOUT_MS = 10_000;
-/** Limits the probes while single requests keep failing on a server that responds. */
-const MIN_PROBE_INTERVAL_MS = 500;
 /** A request waits this long for the circuit to close. That includes a probe, so no request fails by old knowledge. */
 const MAX_WAIT_MS = 3_000;
 /** A session or term repeats a failed renewal within this time. */
 const RENEWAL_RETRY_MS = 7_000;
+/** Limits {@link CircuitBreaker.waitOutBackoff}, because writes may work although all probes fail. */
+const MAX_BACKOFF_MS = 60_000;
+const CAN_WAIT_CHECK_MS = 500;
+
+/** A request that waits for the circuit to close. Without a method, it waits like a write. */
+interface WaitingRequest extends Pick<KubeRequest, 'signal' | 'canWait'> {
+  readonly method: KubeRequest['method'] | undefined;
+}
 
 /**
  * Knows whether the API server responds, for all requests of one client. See "Outages" in docs/protocol/outages.md.
  *
  *     closed --a probe fails or is overdue--> open for reads
+ *     closed --a request times out while the connections back off--> open for reads
  *     open for reads --a write has also failed or is overdue--> open
  *     open, open for reads --any response--> closed
  *
@@ -33,34 +36,43 @@ export class CircuitBreaker implements Requests {
   readonly #monitor: ConnectionMonitor;
   readonly #hedger = new Hedger((request, onOvertaken) => this.#send(request, onOvertaken));
   readonly #clock: Clock;
-  readonly #backoff: ExponentialBackoff;
-  readonly #probePath: string;
-  /** Each function ends the wait of one request. */
-  readonly #waiting = new Set<() => void>();
+  readonly #prober: Prober;
+  readonly #cooldown: Cooldown;
+  /** Each key ends the wait of its request. */
+  readonly #waiting = new Map<() => void, WaitingRequest>();
   /** How many of the waiting requests open a watch. */
   #waitingWatches = 0;
-  #eventWaiters = 0;
+  readonly #eventWaiters = new Set<Pick<KubeRequest, 'canWait'>>();
   #renewalSentAt = -Infinity;
+  #responses = 0;
   #hasWriteFailed = false;
   #hasWatchFailed = false;
   /** Whether a call has failed since the last response. Renewals do not count. */
   #hasCallFailed = false;
   #probeFailure: Unknown | undefined;
-  #probing: AbortController | undefined;
-  #probedAt = -Infinity;
   #isStopped = false;
 
   constructor(
     requests: Requests,
-    { clock, random }: { readonly clock: Clock; readonly random: Random },
+    deps: { readonly clock: Clock; readonly random: Random },
     namespace: string,
   ) {
     this.#requests = requests;
-    this.#clock = clock;
-    this.#backoff = new ExponentialBackoff(PROBE_BACKOFF, random);
-    this.#probePath = `/apis/${LEASE_API_VERSION}/namespaces/${namespace}/leases/${PROBE_LEASE}`;
-    this.#monitor = new ConnectionMonitor(requests, clock, (request) => {
-      if (request.path === this.#probePath)
+    this.#clock = deps.clock;
+    this.#prober = new Prober(deps, namespace, {
+      send: (probe) => this.#monitor.request(probe),
+      isNeeded: () => this.#needsProbes,
+      isBackingOff: () => this.#isBackingOff(this.#canAllWait),
+      onFailure: (cause) => this.#onProbeFailed(cause),
+      onResponse: () => this.reset(),
+    });
+    this.#cooldown = new Cooldown(deps, {
+      isCongested: () => requests.connections?.isCongested === true && !this.outage('GET'),
+      probe: (canWait, signal) =>
+        this.#send({ method: 'GET', path: this.#prober.path, lane: 'heartbeats', canWait, signal }),
+    });
+    this.#monitor = new ConnectionMonitor(requests, deps.clock, (request) => {
+      if (request.path === this.#prober.path)
         this.#onProbeFailed(noResponse(new Error('a probe is overdue')));
       else this.#suspect(request);
     });
@@ -71,11 +83,14 @@ export class CircuitBreaker implements Requests {
     return method === 'GET' || this.#hasWriteFailed ? this.#probeFailure : undefined;
   }
 
-  expectEvents(): () => void {
-    this.#eventWaiters += 1;
-    return () => {
-      this.#eventWaiters -= 1;
-    };
+  expectEvents(canWait?: CanWait): () => void {
+    const waiter = { canWait };
+    this.#eventWaiters.add(waiter);
+    return () => void this.#eventWaiters.delete(waiter);
+  }
+
+  waitOutBackoff(canWait: CanWait, signal: AbortSignal): Promise<void> | undefined {
+    return this.#requests.connections?.isBackingOff ? this.#backOff(canWait, signal) : undefined;
   }
 
   isOverloaded(): boolean {
@@ -88,19 +103,19 @@ export class CircuitBreaker implements Requests {
   }
 
   async #send<T>(request: KubeRequest, onOvertaken?: () => void): Promise<Outcome<T>> {
-    const { method, signal, queueSignal = signal, deadline } = request;
-    if (request.lane === 'heartbeats') this.#renewalSentAt = this.#clock.now();
-    else if (this.outage(method)) {
+    const { method, signal, queueSignal = signal, deadline, canWait } = request;
+    if (request.lane === 'heartbeats') {
+      this.#renewalSentAt = this.#clock.now();
+      if (request.needsNewConnection && canWait && this.#isBackingOff(canWait())) return BACKED_OFF;
+    } else if (this.outage(method)) {
       const since = this.#clock.now();
       // Leave half of a short timeout to the request itself, or its outcome would often be unknown.
-      const outage = await this.#wait(
-        Math.min(MAX_WAIT_MS, (deadline ?? Infinity) / 2),
-        queueSignal,
-        method,
-      );
+      const timeoutMs = Math.min(MAX_WAIT_MS, (deadline ?? Infinity) / 2);
+      const outage = await this.#wait(timeoutMs, { method, signal: queueSignal, canWait });
       if (outage) return { ...outage, sent: false };
       if (deadline) request = { ...request, deadline: deadline - (this.#clock.now() - since) };
     }
+    const responses = this.#responses;
     const outcome = await this.#monitor.request<T>(request, onOvertaken);
     if (outcome.kind !== 'unknown') {
       this.#hedger.onResponse();
@@ -108,6 +123,9 @@ export class CircuitBreaker implements Requests {
     } else if (!signal?.aborted && outcome.status !== 200 && !outcome.isOverloaded) {
       this.#hasCallFailed ||= request.lane !== 'heartbeats';
       this.#suspect(request);
+      // After a late response, a probe takes long to become overdue. Meanwhile each retry would abandon a connection.
+      const isSilent = responses === this.#responses && outcome.status === undefined;
+      if (isSilent && this.#requests.connections?.isBackingOff) this.#probeFailure ??= outcome;
     }
     return outcome;
   }
@@ -120,7 +138,7 @@ export class CircuitBreaker implements Requests {
     const method = this.#hasWatchFailed ? 'GET' : undefined;
     if (this.outage(method)) {
       this.#waitingWatches += 1;
-      const outage = await this.#wait(deadline, signal, method);
+      const outage = await this.#wait(deadline, { method, signal, canWait: () => true });
       this.#waitingWatches -= 1;
       if (outage) return noResponse(outage.error, false);
     }
@@ -132,19 +150,20 @@ export class CircuitBreaker implements Requests {
 
   /** Closes the circuit, and sends the waiting requests. */
   reset(): void {
+    this.#responses += 1;
     this.#hasWriteFailed = false;
     this.#hasWatchFailed = false;
     this.#hasCallFailed = false;
     this.#probeFailure = undefined;
-    for (const end of this.#waiting) end();
+    for (const end of this.#waiting.keys()) end();
   }
 
   /** Stops probing, and fails the waiting and the overdue requests. */
   stop(): void {
     this.#isStopped = true;
-    this.#probing?.abort();
+    this.#prober.stop();
     this.#monitor.stop();
-    for (const end of this.#waiting) end();
+    for (const end of this.#waiting.keys()) end();
   }
 
   close(): void {
@@ -152,12 +171,19 @@ export class CircuitBreaker implements Requests {
     this.#requests.close();
   }
 
+  async #backOff(canWait: CanWait, signal: AbortSignal): Promise<void> {
+    const until = this.#clock.now() + MAX_BACKOFF_MS;
+    for (;;) {
+      await this.#cooldown.wait(canWait, signal);
+      const isOver = signal.aborted || this.#isStopped || this.#clock.now() >= until;
+      if (isOver || !this.outage('GET') || !canWait()) return;
+      await this.#wait(CAN_WAIT_CHECK_MS, { method: 'GET', signal, canWait });
+    }
+  }
+
   /** Waits for the circuit to close. Resolves with the cause if it is still open. */
-  #wait(
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-    method?: KubeRequest['method'],
-  ): Promise<Unknown | undefined> {
+  #wait(timeoutMs: number, request: WaitingRequest): Promise<Unknown | undefined> {
+    const { method, signal } = request;
     if (signal?.aborted || this.#isStopped) return Promise.resolve(this.outage(method));
     return new Promise((resolve) => {
       const end = (): void => {
@@ -168,7 +194,7 @@ export class CircuitBreaker implements Requests {
       };
       const cancel = this.#clock.schedule(timeoutMs, end);
       signal?.addEventListener('abort', end);
-      this.#waiting.add(end);
+      this.#waiting.set(end, request);
       if (this.#hasWaiters) this.#startProbing();
     });
   }
@@ -176,7 +202,30 @@ export class CircuitBreaker implements Requests {
   /** Whether anybody needs probes to learn of the end of an outage. For the watches of a holder, its renewals are enough. */
   get #hasWaiters(): boolean {
     const isRenewing = this.#clock.now() < this.#renewalSentAt + RENEWAL_RETRY_MS;
-    return this.#eventWaiters > 0 || this.#waiting.size > (isRenewing ? this.#waitingWatches : 0);
+    return (
+      this.#eventWaiters.size > 0 || this.#waiting.size > (isRenewing ? this.#waitingWatches : 0)
+    );
+  }
+
+  /** A process that only renews needs no further probes: they would compete with its renewals after the outage. */
+  get #needsProbes(): boolean {
+    // If the first probe was lost, calls would fail on a closed circuit until that probe times out.
+    const isUndecided = this.#hasCallFailed && !this.#probeFailure;
+    return isUndecided || this.#hasWaiters || this.#monitor.overdueCalls.length > 0;
+  }
+
+  /** Watches do not count, because a caller that depends on one is among the event waiters. */
+  get #canAllWait(): boolean {
+    const overdue = this.#monitor.overdueCalls.filter(({ isWatch }) => !isWatch);
+    const pending = [...this.#eventWaiters, ...this.#waiting.values(), ...overdue];
+    return pending.every(({ canWait }) => canWait?.());
+  }
+
+  /** Callers with a deadline back off only for a server that has just responded late, and so is slow and not gone. */
+  #isBackingOff(canWait: boolean): boolean {
+    return (
+      this.#requests.connections?.mayConnect(canWait ? Infinity : this.#monitor.backlogMs) === false
+    );
   }
 
   #suspect({ method }: Pick<KubeRequest, 'method'>): void {
@@ -190,53 +239,6 @@ export class CircuitBreaker implements Requests {
   }
 
   #startProbing(): void {
-    if (this.#probing || this.#isStopped) return;
-    const probing = (this.#probing = new AbortController());
-    void inBackground(this.#clock, () => this.#probeUntilResponse(probing));
-  }
-
-  /**
-   * The first probe reuses an idle connection, and later ones open new connections while it stays in flight. That
-   * shows the {@link ConnectionMonitor} whether only the old connections are dead.
-   */
-  async #probeUntilResponse(probing: AbortController): Promise<void> {
-    const { signal } = probing;
-    const delay = this.#probedAt + MIN_PROBE_INTERVAL_MS - this.#clock.now();
-    if (delay > 0) await pause(this.#clock, delay, signal);
-    const first = { isInFlight: true };
-    void this.#probe(probing, false).then(() => (first.isInFlight = false));
-    for (;;) {
-      await pause(this.#clock, this.#backoff.next(), signal);
-      if (signal.aborted) break;
-      // If the first probe was lost, calls would fail on a closed circuit until that probe times out.
-      const isUndecided = this.#hasCallFailed && !this.#probeFailure;
-      // A process that only renews sends no further probes: they would compete with its renewals after the outage.
-      if (isUndecided || this.#hasWaiters || this.#monitor.hasOverdueCalls)
-        void this.#probe(probing, true);
-      else if (!first.isInFlight) probing.abort();
-    }
-    this.#probing = undefined;
-  }
-
-  async #probe(probing: AbortController, needsNewConnection: boolean): Promise<void> {
-    const { signal } = probing;
-    this.#probedAt = this.#clock.now();
-    const outcome = await this.#monitor.request({
-      method: 'GET',
-      path: this.#probePath,
-      lane: 'heartbeats',
-      deadline: PROBE_TIMEOUT_MS,
-      isCallerManaged: true,
-      needsNewConnection,
-      signal,
-    });
-    if (signal.aborted) return;
-    if (outcome.kind === 'unknown') {
-      this.#onProbeFailed(outcome);
-      return;
-    }
-    probing.abort();
-    this.#backoff.reset();
-    this.reset();
+    if (!this.#isStopped) this.#prober.start();
   }
 }

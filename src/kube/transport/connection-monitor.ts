@@ -1,7 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
-import { isBulk, OverduePolicy } from './overdue.ts';
+import { isBulk, OverduePolicy, type OverdueTimer } from './overdue.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
 /** Each replacement reopens all watches, so a lossy network must not cause one after another. */
@@ -50,9 +50,14 @@ export class ConnectionMonitor {
     this.#policy = new OverduePolicy(clock);
   }
 
-  /** Whether a request is overdue that its caller does not hedge. */
-  get hasOverdueCalls(): boolean {
-    return [...this.#overdue].some(({ request }) => !request.isCallerManaged);
+  /** The overdue requests that their callers do not hedge. */
+  get overdueCalls(): readonly Sent[] {
+    return [...this.#overdue].flatMap(({ request }) => (request.isCallerManaged ? [] : request));
+  }
+
+  /** See {@link OverduePolicy.backlogMs}. */
+  get backlogMs(): number {
+    return this.#policy.backlogMs(this.#clock.now());
   }
 
   /** @param onOvertaken - called while the request is overdue, whenever a later request gets a response */
@@ -94,33 +99,35 @@ export class ConnectionMonitor {
     const abort = (): void => call.abort.abort();
     if (signal?.aborted) abort();
     signal?.addEventListener('abort', abort);
-    let cancel: (() => void) | undefined;
+    let timer: OverdueTimer | undefined;
+    let latencyMs = 0;
     const onSent = (): void => {
       call.sentAt = this.#clock.now();
       if (!isBulk(request)) this.#sentinels.add(call);
-      cancel = this.#policy.schedule(request, call.sentAt, () => {
+      timer = this.#policy.schedule(request, call.sentAt, () => {
         this.#overdue.add(call);
         if (call.sentAt < this.#replacedAt) giveUp(call);
         else this.#onOverdue(request);
       });
     };
     const untrack = (): void => {
-      cancel?.();
+      latencyMs = timer?.stop() ?? latencyMs;
+      timer = undefined;
       this.#overdue.delete(call);
       this.#sentinels.delete(call);
     };
     const outcome = await send({ signal: call.abort.signal, onSent, onEnded: untrack });
     untrack();
     signal?.removeEventListener('abort', abort);
-    if (outcome.kind !== 'unknown' && !request.isWatch) this.#onResponse(call, outcome);
+    if (outcome.kind !== 'unknown' && !request.isWatch) this.#onResponse(call, outcome, latencyMs);
     const isGivenUp = outcome.kind === 'unknown' && call.abort.signal.aborted && !signal?.aborted;
     return isGivenUp ? noResponse(deadConnection(), outcome.sent) : outcome;
   }
 
-  #onResponse(call: InFlight, outcome: Outcome<unknown>): void {
+  #onResponse(call: InFlight, outcome: Outcome<unknown>, latencyMs: number): void {
     const { request, sentAt } = call;
     const now = this.#clock.now();
-    this.#policy.record(request, now - sentAt, now);
+    this.#policy.record(request, latencyMs, now);
     if (!isBulk(request)) this.#checkConnections(call, outcome, now);
     if (outcome.status === 429) return;
     for (const earlier of this.#overdue) {

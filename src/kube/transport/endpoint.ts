@@ -81,12 +81,7 @@ export class Endpoint {
   }
 
   call(method: string, path: string, headers: RequestHeaders, agent: Agent): ClientRequest {
-    const options = { ...this.address, agent, method, path, headers };
-    const call = this.#request(options);
-    // Behind a load balancer, the next connection may reach a healthy replica of the API server.
-    return call.once('response', ({ statusCode = 0 }) => {
-      if (statusCode >= 500) call.shouldKeepAlive = false;
-    });
+    return this.#request({ ...this.address, agent, method, path, headers });
   }
 
   /**

@@ -20,6 +20,11 @@ export function isBulk({ lane = 'requests' }: RequestKind): boolean {
   return lane === 'requests';
 }
 
+export interface OverdueTimer {
+  /** Cancels the timer. Returns how long the request has taken, without the pauses of this process. */
+  stop(): number;
+}
+
 /** Decides when a request is overdue, from the latency of recent responses. */
 export class OverduePolicy {
   readonly #clock: Clock;
@@ -30,12 +35,14 @@ export class OverduePolicy {
    * a stall. Each method also has its own, because a webhook can delay a single method.
    */
   readonly #peaks = new Map<RequestKind['method'] | 'all', Latency>();
+  #latest: Latency | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   record(request: RequestKind, ms: number, now: number): void {
+    this.#latest = { ms, at: now };
     if (!isBulk(request) && ms >= recent(this.#slowest, now)) this.#slowest = { ms, at: now };
     for (const key of ['all', request.method] as const) {
       const average = (recent(this.#peaks.get(key), now) + ms) / 2;
@@ -49,25 +56,40 @@ export class OverduePolicy {
     return Math.max(MIN_OVERDUE_MS, LATENCY_FACTOR * Math.max(ofServer, ofMethod));
   }
 
+  /** The latency of the latest response, while it can explain why no other has followed. Otherwise 0. */
+  backlogMs(now: number): number {
+    const { ms = 0, at = now } = this.#latest ?? {};
+    return now - at < Math.min(LATENCY_FACTOR * ms, LATENCY_WINDOW_MS) ? ms : 0;
+  }
+
   /**
-   * Calls `onOverdue` when a request that is sent now becomes overdue. The returned function cancels that. Time passes
-   * in steps, and a late step does not count: a blocked event loop runs its timers before it reads the response.
+   * Calls `onOverdue` when a request that is sent now becomes overdue. Time passes in steps, and a late step does not
+   * count: the response may have arrived while the process was paused or its event loop was blocked.
    */
-  schedule(request: RequestKind, sentAt: number, onOverdue: () => void): () => void {
-    let cancel: () => void;
-    const wait = (waitedMs: number, since: number): void => {
-      if (waitedMs >= this.limitMs(request, since)) {
-        onOverdue();
-        return;
-      }
-      cancel = this.#clock.schedule(STEP_MS, () => {
-        const now = this.#clock.now();
-        const isLate = now - since > 1.5 * STEP_MS;
-        wait(isLate ? waitedMs : waitedMs + STEP_MS, now);
-      });
+  schedule(request: RequestKind, sentAt: number, onOverdue: () => void): OverdueTimer {
+    let waitedMs = 0;
+    let since = sentAt;
+    let isOverdue = false;
+    const count = (): void => {
+      const now = this.#clock.now();
+      if (now - since <= 1.5 * STEP_MS) waitedMs += now - since;
+      since = now;
     };
-    wait(0, sentAt);
-    return () => cancel();
+    const step = (): void => {
+      count();
+      cancel = this.#clock.schedule(STEP_MS, step);
+      if (isOverdue || Math.ceil(waitedMs) < this.limitMs(request, since)) return;
+      isOverdue = true;
+      onOverdue();
+    };
+    let cancel = this.#clock.schedule(STEP_MS, step);
+    return {
+      stop: () => {
+        cancel();
+        count();
+        return waitedMs;
+      },
+    };
   }
 }
 

@@ -12,6 +12,8 @@ export interface HttpResponse {
   readonly status: number;
   readonly headers: ResponseHeaders;
   readonly bytes: Buffer;
+  /** Whether the connection has carried an earlier request. */
+  readonly isReused: boolean;
 }
 
 interface StatusBody {

@@ -2,6 +2,12 @@ import { asError, isError } from '../../util/errors.ts';
 import { pause, type Clock } from '../../util/clock.ts';
 import { parseResponse, type HttpResponse, type ResponseHeaders } from './response.ts';
 import { MAX_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
+import {
+  ConnectionManager,
+  isStaleSocket,
+  type ConnectionBackoff,
+  type Exchange,
+} from './connection-manager.ts';
 import { Endpoint, type RequestHeaders } from './endpoint.ts';
 import { noResponse, OVERLOADED, type Outcome, type Unknown } from '../outcome.ts';
 import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
@@ -11,6 +17,9 @@ import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { withCommonMetadata, type CommonMetadata } from '../common-metadata.ts';
 import { encodeBody } from './request-body.ts';
+
+/** Whether nobody who depends on a request or wait has a timeout or a signal. That can change as callers come and go. */
+export type CanWait = () => boolean;
 
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -42,6 +51,13 @@ export interface KubeRequest {
   /** Set it if an earlier request for the same purpose has no response yet: the idle connections may be dead too. */
   readonly needsNewConnection?: boolean;
   /**
+   * For a request that is repeated until it succeeds. While all pending requests can wait, the client opens fewer
+   * connections to a silent server. With `needsNewConnection`, it lets the request end unsent as `BACKED_OFF`.
+   */
+  readonly canWait?: CanWait | undefined;
+  /** Until this signal aborts, the caller retries after a timeout. So a server with a backlog may exceed `deadline`. */
+  readonly retriedUntil?: AbortSignal | undefined;
+  /**
    * Whether the caller retries, hedges and aborts the request itself, as for a renewal or a probe. It then gets a 429 at
    * once, with the full `Retry-After`. If the request is overdue, it stays open when the connections are replaced, and
    * does not keep the circuit breaker probing.
@@ -72,7 +88,14 @@ export interface Requests {
    * Declares that a call waits for a watch event, until the returned function is called. An outage may leave that watch
    * dead, so the client then probes for the end of the outage.
    */
-  expectEvents?(): () => void;
+  expectEvents?(canWait?: CanWait): () => void;
+  /** Absent if requests open no connections. */
+  readonly connections?: ConnectionBackoff;
+  /**
+   * Waits while the API server is congested, and also while it is silent if `canWait` holds. This is for the requests
+   * that replace a lost session, which the circuit does not hold back. Returns undefined if there is no backoff.
+   */
+  waitOutBackoff?(canWait: CanWait, signal: AbortSignal): Promise<void> | undefined;
   /** Whether calls are waiting for a connection. */
   isOverloaded?(): boolean;
   /** Closes the connections that later requests and watches would reuse. */
@@ -88,11 +111,8 @@ const DEFAULT_DEADLINE_MS = 10_000;
  * (lane) named `requests`.
  */
 const MIN_REMAINING_MS = 1_000;
-/**
- * For this long after `dropConnections()`, all idle connections count as new. Hundreds of hedged renewals can then
- * share a few, instead of each waiting for a TLS handshake.
- */
-const NEW_CONNECTIONS_MS = 3_000;
+/** A stretched timeout ends this soon after the backlog, or after its caller has given up. */
+const STRETCH_STEP_MS = 250;
 
 /**
  * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never retries a
@@ -105,11 +125,10 @@ export class Transport implements Requests {
   readonly metadata: CommonMetadata | undefined;
   readonly #clock: Clock;
   readonly #limit: number | undefined;
-  readonly #sockets: Sockets;
+  readonly #connections: ConnectionManager;
   readonly #queues: Record<Lane, RequestQueue>;
   readonly #endpoint: Endpoint;
   readonly #watches: WatchConnections;
-  #droppedAt = -Infinity;
 
   /** @param limit - an upper bound on the timeout of every request, in milliseconds */
   constructor(
@@ -122,7 +141,6 @@ export class Transport implements Requests {
     this.metadata = metadata;
     this.#clock = clock;
     this.#limit = limit;
-    this.#sockets = new Sockets(access, clock, maxSockets);
     this.#queues = {
       requests: new RequestQueue(maxSockets.requests, clock),
       heartbeats: new RequestQueue(maxSockets.heartbeats, clock),
@@ -130,10 +148,12 @@ export class Transport implements Requests {
       watches: new RequestQueue(maxSockets.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
+    const sockets = new Sockets(access, clock, maxSockets);
+    this.#connections = new ConnectionManager(this.#endpoint, sockets, clock);
     this.#watches = new WatchConnections(
       access,
       this.#endpoint,
-      this.#sockets,
+      this.#connections,
       clock,
       this.#reportWarnings,
     );
@@ -175,22 +195,25 @@ export class Transport implements Requests {
     deadline: number,
     signal: AbortSignal,
   ): Promise<Outcome<WatchStream>> {
-    return this.#watches.open(path, query, deadline, signal);
+    return this.#watches.open(path, query, this.#connections.stretch(deadline), signal);
   }
 
   isOverloaded(): boolean {
     return this.#queues.requests.isBacklogged;
   }
 
+  get connections(): ConnectionBackoff {
+    return this.#connections;
+  }
+
   dropConnections(): void {
-    this.#droppedAt = this.#clock.now();
     this.#watches.dropShared();
-    this.#sockets.dropAllIdle();
+    this.#connections.dropAll();
   }
 
   close(): void {
     this.#watches.close();
-    this.#sockets.close();
+    this.#connections.close();
   }
 
   async #sendWithPermit<T>(
@@ -232,39 +255,61 @@ export class Transport implements Requests {
     const headers = await this.#endpoint.headers(refusedCredentials, left, request.signal);
     if (isError(headers)) return notSent(headers);
     if (request.signal?.aborted) return notSent('aborted');
-    left -= this.#clock.now() - since;
+    const sentAt = this.#clock.now();
+    left -= sentAt - since;
     const rendered = this.#render(request, headers, left);
     // A line break in the path would inject another request.
     if (/[^\x21-\x7e]/.test(rendered.path)) return notSent('the path has an unescaped character');
     const { promise, resolve } = Promise.withResolvers<HttpResponse | Unknown>();
-    const lane = request.lane ?? 'requests';
-    if (request.needsNewConnection && since > this.#droppedAt + NEW_CONNECTIONS_MS)
-      this.#sockets.dropIdle(lane);
     let cancel: Cancel;
     try {
-      cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);
+      cancel = sendRequest(
+        this.#connections.start.bind(this.#connections, request),
+        rendered,
+        resolve,
+      );
     } catch (error) {
       // Creating the request can throw, for example if OpenSSL cannot parse the certificate.
       return notSent(asError(error));
     }
     request.onSent?.();
-    const cancelTimer = this.#clock.schedule(left, () => {
+    let cancelledBy: Exchange<T>['cancelledBy'];
+    const cancelTimer = this.#scheduleTimeout(request, left, () => {
+      cancelledBy = 'timeout';
       cancel(new Error('no response before the deadline'));
-      this.#sockets.dropIdle(lane);
     });
-    const abort = (): void => cancel(new Error('aborted'));
+    const abort = (): void => {
+      cancelledBy ??= 'caller';
+      cancel(new Error('aborted'));
+    };
     request.signal?.addEventListener('abort', abort, { once: true });
     const response = await promise;
     cancelTimer();
     request.signal?.removeEventListener('abort', abort);
-    if ('kind' in response) {
-      // If a load balancer closed this connection, it has probably closed all idle connections. Drop them from the
-      // pool.
-      if (isStaleSocket(response)) this.#sockets.dropIdle(lane);
-      return response;
-    }
-    // The idle connections may lead to the same failing replica of the API server.
-    if (response.status >= 500) this.#sockets.dropIdle(lane);
+    return this.#connections.finish(request, {
+      latencyMs: this.#clock.now() - sentAt,
+      outcome: 'kind' in response ? response : this.#parse<T>(request, response),
+      isReused: 'isReused' in response && response.isReused,
+      cancelledBy,
+    });
+  }
+
+  #scheduleTimeout(
+    { retriedUntil }: KubeRequest,
+    timeoutMs: number,
+    expire: () => void,
+  ): () => void {
+    const sentAt = this.#clock.now();
+    const check = (): void => {
+      const left = sentAt + this.#connections.stretch(timeoutMs) - this.#clock.now();
+      if (left < STRETCH_STEP_MS || retriedUntil?.aborted !== false) expire();
+      else cancel = this.#clock.schedule(STRETCH_STEP_MS, check);
+    };
+    let cancel = this.#clock.schedule(timeoutMs, check);
+    return () => cancel();
+  }
+
+  #parse<T>(request: KubeRequest, response: HttpResponse): Outcome<T> {
     this.#endpoint.onStatus(response.status);
     this.#reportWarnings(response.headers);
     request.onResponseBytes?.(response.bytes.length);
@@ -281,8 +326,8 @@ export class Transport implements Requests {
     const timeout = `timeout=${String(Math.max(1, Math.ceil(factor * left)))}ms`;
     const queryString = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
     return {
-      method,
       path: this.#endpoint.path(path, queryString),
+      isSecure: this.#endpoint.secure,
       headers,
       contentType,
       body: body === undefined ? undefined : encodeBody(body, contentType),
@@ -298,13 +343,6 @@ export class Transport implements Requests {
 
 function notSent(why: string | Error): Unknown {
   return noResponse(typeof why === 'string' ? new Error(why) : why, false);
-}
-
-/** Whether a reused connection was reset, which usually means that the server had just closed it as idle. */
-function isStaleSocket(outcome: Outcome<unknown>): boolean {
-  if (outcome.kind !== 'unknown' || !isError(outcome.error)) return false;
-  const error = outcome.error as Error & { code?: string; reused?: boolean };
-  return error.reused === true && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
 /** Matches one warning: a code, an agent, and a quoted text. A `Warning` header may contain several. */

@@ -4,7 +4,8 @@ import type { ClientHttp2Stream } from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../util/clock.ts';
 import { parseResponse } from './response.ts';
-import type { ClusterAccess, Sockets } from './sockets.ts';
+import type { ClusterAccess } from './sockets.ts';
+import type { ConnectionManager } from './connection-manager.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
 import { noResponse, type Outcome } from '../outcome.ts';
 import { readBody } from './read-body.ts';
@@ -23,6 +24,8 @@ interface WatchResponse {
   readonly body: Readable;
   /** Pausing this stream pauses the watch. It is the socket for HTTP/1.1, and the response stream for HTTP/2. */
   readonly source: { pause(): unknown; resume(): unknown };
+  /** Whether the watch took an idle HTTP/1.1 connection. */
+  readonly isReused: boolean;
 }
 
 /** Aborts a request, before or during its response. */
@@ -34,7 +37,7 @@ type Cancel = (error?: Error) => void;
  */
 export class WatchConnections {
   readonly #endpoint: Endpoint;
-  readonly #sockets: Sockets;
+  readonly #connections: ConnectionManager;
   readonly #clock: Clock;
   readonly #shared: SharedConnections;
   readonly #onHeaders: (headers: IncomingHttpHeaders) => void;
@@ -44,13 +47,13 @@ export class WatchConnections {
   constructor(
     access: ClusterAccess,
     endpoint: Endpoint,
-    sockets: Sockets,
+    connections: ConnectionManager,
     clock: Clock,
     onHeaders: (headers: IncomingHttpHeaders) => void,
   ) {
     this.#onHeaders = onHeaders;
     this.#endpoint = endpoint;
-    this.#sockets = sockets;
+    this.#connections = connections;
     this.#clock = clock;
     this.#shared = new SharedConnections(access, endpoint, clock);
   }
@@ -96,7 +99,7 @@ export class WatchConnections {
       if (started.status === 401) {
         await this.#endpoint.headers(true, until - this.#clock.now(), signal);
       }
-      return outcome;
+      return this.#connections.leaveIfShuttingDown({ outcome, isReused: started.isReused });
     } finally {
       cancelTimer();
       signal.removeEventListener('abort', abort);
@@ -128,7 +131,7 @@ export class WatchConnections {
     headers: RequestHeaders,
     setCancel: (cancel: Cancel) => void,
   ): Promise<WatchResponse | Error> {
-    const call = this.#endpoint.call('GET', path, headers, this.#sockets.agent('watches'));
+    const call = this.#connections.start({ method: 'GET', lane: 'watches' }, path, headers);
     this.#dedicated += 1;
     call.once('close', () => {
       this.#dedicated -= 1;
@@ -139,7 +142,8 @@ export class WatchConnections {
       call.on('close', () => resolve(new Error('the connection was closed')));
       call.on('response', (response) => {
         const { statusCode: status = 0, headers: responseHeaders, socket } = response;
-        resolve({ status, headers: responseHeaders, body: response, source: socket });
+        const isReused = call.reusedSocket;
+        resolve({ status, headers: responseHeaders, body: response, source: socket, isReused });
       });
       setCancel((error) => call.destroy(error));
       call.end();
@@ -156,7 +160,7 @@ function startShared(
     stream.once('close', () => resolve(new Error('the connection was closed')));
     stream.once('response', (headers) => {
       const status = headers[':status'] ?? 0;
-      resolve({ status, headers, body: stream, source: stream });
+      resolve({ status, headers, body: stream, source: stream, isReused: false });
     });
     setCancel((error) => stream.destroy(error));
   });

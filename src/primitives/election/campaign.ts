@@ -12,9 +12,11 @@ import {
   withPublished,
 } from '../../protocol/election-lease.ts';
 import { withLeaderPod } from '../../protocol/leader-pod.ts';
+import { ExponentialBackoff } from '../../util/backoff.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { HEDGED } from '../../kube/transport/hedging.ts';
+import type { CanWait } from '../../kube/transport/transport.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
@@ -51,11 +53,14 @@ export class Campaign {
   readonly #observation: LeaderObservation;
   readonly #value: string | undefined;
   readonly #signal: AbortSignal;
+  readonly #canWait: CanWait;
   readonly #view: LeaseView;
   readonly #retryPolicy: RetryPolicy;
   readonly #wait: LeaseWait;
   #isTerminatingReported = false;
   #firstReadAt: number;
+  /** They grow, because each timeout costs a slow server another connection. */
+  readonly #firstReadTimeouts: ExponentialBackoff;
   #hasRead = false;
   /** The expiry of the last renewal after which the leader was reported as silent. */
   #reportedExpiry: number | undefined;
@@ -66,18 +71,21 @@ export class Campaign {
     candidate: LocalCandidate,
     observation: LeaderObservation,
     value: string | undefined,
-    signal: AbortSignal,
+    { signal, canWait }: { readonly signal: AbortSignal; readonly canWait: CanWait },
   ) {
     const { api, deps, name } = candidate.context;
     this.#candidate = candidate;
     this.#observation = observation;
     this.#value = value;
     this.#signal = signal;
+    this.#canWait = canWait;
     this.#view = new LeaseView(api, name.lease, deps);
     const most = candidate.settings.retryPeriod;
     this.#retryPolicy = new RetryPolicy(candidate.context, name.lease, { most });
-    this.#wait = new LeaseWait(this.#view, deps.clock, { signals: [signal] });
+    this.#wait = new LeaseWait(this.#view, deps.clock, { signals: [signal], canWait });
     this.#firstReadAt = this.#now + FIRST_STATE_MS;
+    const maxMs = Math.max(FIRST_STATE_MS, candidate.settings.renewDeadline / 2);
+    this.#firstReadTimeouts = new ExponentialBackoff({ initialMs: FIRST_STATE_MS, maxMs });
   }
 
   /**
@@ -151,7 +159,7 @@ export class Campaign {
   async #readFirst(): Promise<void> {
     await this.#sleepUntil(this.#firstReadAt);
     if (this.#now < this.#firstReadAt) return;
-    const read = await this.#read(FIRST_STATE_MS);
+    const read = await this.#read(this.#firstReadTimeouts.next());
     const hasFailed = read.kind !== 'done' && !isMissing(read);
     this.#firstReadAt =
       this.#now + (hasFailed ? this.#retryPolicy.onFailure(read, 'read') : FIRST_STATE_MS);
@@ -344,6 +352,8 @@ export class Campaign {
     return {
       lane: 'urgent',
       queueSignal: this.#signal,
+      retriedUntil: this.#signal,
+      canWait: this.#canWait,
       deadline: Math.min(deadline, MAX_TIMEOUT_MS),
     } as const;
   }

@@ -265,7 +265,7 @@ export class Election {
     try {
       await this.#letOthersGoFirst(signal);
       for (;;) {
-        const term = await this.#campaign(options.value, signal);
+        const term = await this.#campaign(options, signal);
         const isUnhealthy = this.#candidate.healthProblem !== undefined;
         if (isAborted(signal) || isUnhealthy) await term.resign();
         else if (term.valid) return term;
@@ -290,9 +290,10 @@ export class Election {
   }
 
   /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or a rejection by the API server */
-  async #campaign(value: string | undefined, signal: AbortSignal): Promise<Term> {
+  async #campaign(options: StandOptions, signal: AbortSignal): Promise<Term> {
     const candidate = this.#candidate;
-    const campaign = new Campaign(candidate, this.#observation, value, signal).run();
+    const limits = { signal, canWait: () => !options.signal && !signal.aborted };
+    const campaign = new Campaign(candidate, this.#observation, options.value, limits).run();
     const won = await unlessAborted(campaign, signal);
     if (won) return this.#startTerm(won);
     const leaving = campaign

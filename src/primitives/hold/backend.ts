@@ -36,6 +36,8 @@ export interface Caller {
   readonly since: number;
   /** When the call times out, on the monotonic clock. In a burst, releases wait for a call that is due soon. */
   readonly dueAt: number | undefined;
+  /** Whether the call has neither a timeout nor a signal. */
+  readonly isUnlimited: boolean;
   readonly context: CallContext;
   /**
    * Emits events in the caller's async context, so that tracing attaches the span for the wait to the caller's trace.
@@ -51,7 +53,8 @@ export function currentCaller(
     weight,
     isFollowUp = false,
     dueAt,
-  }: Partial<Pick<Caller, 'weight' | 'isFollowUp' | 'dueAt'>> = {},
+    isUnlimited = false,
+  }: Partial<Pick<Caller, 'weight' | 'isFollowUp' | 'dueAt' | 'isUnlimited'>> = {},
 ): Caller {
   const context = new CallContext();
   return {
@@ -60,6 +63,7 @@ export function currentCaller(
     isFollowUp,
     since: clock.now(),
     dueAt,
+    isUnlimited,
     context,
     observe: (event) => context.run(() => observe(event)),
   };

@@ -244,10 +244,15 @@ function reportFailure(backend: LockBackend, caller: Caller, error: Error): void
 
 function callerOf(
   { deps }: LockBackend,
-  { data, deadline }: CallOptions,
+  { data, deadline, signal }: CallOptions,
   { weight, acquired = [] }: AcquireRequest,
 ): Caller {
-  return currentCaller(deps, data, { weight, isFollowUp: acquired.length > 0, dueAt: deadline });
+  return currentCaller(deps, data, {
+    weight,
+    isFollowUp: acquired.length > 0,
+    dueAt: deadline,
+    isUnlimited: deadline === undefined && !signal,
+  });
 }
 
 /** Waits until `cleanup` has released a lock or removed a queue entry, but for at most `LEAVE_MS`. */

@@ -35,7 +35,7 @@ export async function acquire(
     await endLostAttempt(target, attempt);
   }
   for (;;) {
-    const session = await target.context.sessions.current(signal);
+    const session = await target.context.sessions.current(signal, { canWait: caller.canWait });
     if (!session || signal.aborted) throw abortedError();
     const attempt = session.newAttempt(target.name.lease, data);
     onAttempt(attempt);

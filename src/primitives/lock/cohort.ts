@@ -358,6 +358,8 @@ export class Cohort implements Granter {
             return first ? first.context.run(task) : task();
           },
           dueAt: () => this.#waiters.first?.dueAt,
+          canWait: () =>
+            !this.#tries.hasWaiters && [...this.#waiters].every(({ isUnlimited }) => isUnlimited),
         },
       });
     } catch (error) {

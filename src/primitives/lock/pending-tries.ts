@@ -50,6 +50,10 @@ export class PendingTries {
     this.#closing = closing;
   }
 
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** @param since - when the call began; earlier errors do not fail it */
   async run(since: number, signal: AbortSignal | undefined, once: Try): Promise<Held | undefined> {
     const { context, name } = this.#target;

@@ -45,10 +45,11 @@ export async function release(
   const backoff = new ReleaseBackoff(target, stop ? session.ttl * 1_000 : BACKOFF.maxMs);
   attempt.leave();
   const { clock } = context.deps;
+  const canWait = (): boolean => stop !== undefined;
   const leave = (
     limit: { readonly signal: AbortSignal } | { readonly timeoutMs: number },
   ): Promise<'gone' | 'absent' | undefined> =>
-    change<'gone' | 'absent' | undefined>({ view, clock, backoff, ...limit }, (lease) => {
+    change<'gone' | 'absent' | undefined>({ view, clock, backoff, canWait, ...limit }, (lease) => {
       if (!stop && !session.valid && !session.isDeleted) return { result: undefined };
       // If the Lease is missing or is no longer a lock, the entry is gone too.
       const record = recordIn(lease);

@@ -65,7 +65,7 @@ function never(): Promise<never> {
   return new Promise(() => undefined);
 }
 
-function rejection(code: 429 | 503, retryAfterSeconds: number | undefined): ApiAnswer {
+export function rejection(code: 429 | 503, retryAfterSeconds: number | undefined): ApiAnswer {
   const reason = code === 429 ? 'TooManyRequests' : 'ServiceUnavailable';
   return {
     status: code,

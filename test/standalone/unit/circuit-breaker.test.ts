@@ -53,6 +53,22 @@ it.each([
   },
 );
 
+it('does not count a pause of the process as latency of the server', async () => {
+  const { requests, time, breaker } = breakerOn(() => undefined);
+  vi.spyOn(requests, 'request').mockImplementationOnce(async ({ onSent }) => {
+    onSent?.();
+    requests.clock.stall(7_000);
+    await pause(requests.clock, 5);
+    return DONE;
+  });
+  await time.settled(breaker.request({ ...WRITE, lane: 'heartbeats' }));
+  expect(requests.elapsedMs).toBeGreaterThanOrEqual(7_000);
+
+  void breaker.request(WRITE);
+  await time.advance(2_000);
+  expect(breaker.outage()).toBeDefined();
+});
+
 describe('an open circuit', () => {
   async function opened() {
     const setup = breakerOn(() => RESET);

@@ -15,6 +15,26 @@ function slowWrites(world: World, latency: number, isDropped = true): () => void
   return world.injectEach(isWrite, { kind: 'slow', there: latency, back: 1, isDropped });
 }
 
+it('a hedged renewal that conflicts reads the Lease on the connection that has responded', async () => {
+  const { world, time, a } = new World();
+  const term = await time.settled(a.lead(a.election('x')));
+  const before = world.requests.length;
+  const heal = world.injectEach((request) => isWrite(request) && !request.needsNewConnection, {
+    kind: 'slow',
+    there: 1,
+    back: MINUTE,
+  });
+  await time.advance(3_500);
+  heal();
+  const renewal = world.requests.slice(before).filter(({ name }) => name === 'x');
+  expect(renewal).toMatchObject([
+    { verb: 'replace', needsNewConnection: false },
+    { verb: 'replace', needsNewConnection: true },
+    { verb: 'get', needsNewConnection: false },
+  ]);
+  expect(term.valid).toBe(true);
+});
+
 describe.each([
   ['dropped', true],
   ['stored', false],

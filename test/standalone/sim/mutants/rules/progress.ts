@@ -12,7 +12,7 @@ export const progress: Rules = {
   'probes-back-off-for-long': {
     rule: 'an outage that the sessions have outlasted',
     without: 'The longer an outage has lasted, the later a process notices its end.',
-    file: BREAKER,
+    file: 'src/kube/transport/prober.ts',
     find: 'maxMs: 2_000',
     replace: 'maxMs: 30_000',
     shownBy: breaks('stuck', 'outages', 8),

@@ -1,0 +1,72 @@
+import type { ApiAnswer, ApiRequest } from '../../../../src/testing/api-server/api-request.ts';
+import { TestCluster } from '../../../../src/testing/test-cluster.ts';
+import { Connection } from '../connection.ts';
+import { rejection } from '../server.ts';
+import { sleep } from '../virtual-globals.ts';
+
+/**
+ * - `stall`: the server accepts connections, and serves them afterwards.
+ * - `hang`: no connection from before the end ever gets a response.
+ */
+export type Outage = 'stall' | 'hang' | 'refused' | 429 | 503;
+
+/** A request waits for the CPU several times, on its way to etcd and back. */
+const SLICES_PER_REQUEST = 3;
+/** The cost of a TLS handshake with an RSA key, in requests. */
+const HANDSHAKE_COST = 2;
+const NETWORK_MS = 4;
+
+/** The embedded API server with one queue for its CPU time. An abandoned handshake costs as much as any other. */
+export class WeakServer {
+  /** The CPU time of a request. */
+  requestMs = 0;
+  /** A latency that does not depend on the load. */
+  latencyMs = NETWORK_MS;
+  connections = 0;
+  readonly #handler = new TestCluster().handler;
+  readonly #authorization = `Bearer ${this.#handler.tokens.ofUser('admin')}`;
+  readonly #alive = new Set<Connection>();
+  #outage: { readonly kind: Outage; readonly ended: Promise<void> } | undefined;
+  #busyUntil = 0;
+
+  async fail(kind: Outage, durationMs: number): Promise<void> {
+    if (kind === 'refused') for (const connection of this.#alive) connection.destroy();
+    if (kind === 'hang') this.#alive.clear();
+    this.#outage = { kind, ended: sleep(durationMs) };
+    await this.#outage.ended;
+    this.#outage = undefined;
+  }
+
+  accept(): Connection {
+    this.connections += 1;
+    const handshake = this.#compute(HANDSHAKE_COST);
+    const connection: Connection = new Connection(
+      (request) => handshake.then(() => this.#serve(request, connection)),
+      () => !this.#alive.has(connection),
+    );
+    const kind = this.#outage?.kind;
+    if (kind === 'refused') setTimeout(() => connection.destroy(new Error('ECONNREFUSED')), 1);
+    else if (kind !== 'hang') this.#alive.add(connection);
+    return connection.once('close', () => this.#alive.delete(connection));
+  }
+
+  async #serve(request: ApiRequest, connection: Connection): Promise<ApiAnswer> {
+    await sleep(this.latencyMs);
+    for (let slice = 0; slice < SLICES_PER_REQUEST; slice += 1) {
+      // The API server cancels a request whose connection is closed.
+      if (connection.destroyed) return rejection(503, undefined);
+      await this.#compute(1 / SLICES_PER_REQUEST);
+    }
+    const kind = this.#outage?.kind;
+    if (typeof kind === 'number') return rejection(kind, kind === 429 ? 1 : undefined);
+    const headers = { ...request.headers, authorization: this.#authorization };
+    return this.#handler.handle({ ...request, headers });
+  }
+
+  async #compute(requests: number): Promise<void> {
+    if (this.#outage?.kind === 'stall') await this.#outage.ended;
+    if (this.requestMs === 0) return;
+    this.#busyUntil = Math.max(this.#busyUntil, performance.now()) + requests * this.requestMs;
+    await sleep(this.#busyUntil - performance.now());
+  }
+}
