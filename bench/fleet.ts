@@ -83,6 +83,7 @@ export async function measure(): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const [, scenario] of Object.entries(scenarios).filter(([name]) => names.includes(name))) {
     await using cluster = await startCluster({
+      servingKey: 'rsa',
       apiServerArguments: [
         // Compaction would hide how fast etcd's file grows.
         '--etcd-compaction-interval=0s',

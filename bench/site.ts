@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from '../harness/cluster/access.ts';
 import { CLEAR, FaultProxy } from '../harness/cluster/fault-proxy.ts';
-import { startCluster } from '../harness/cluster/server.ts';
-import startSharedCluster, { sharedCluster } from '../harness/cluster/shared.ts';
+import { type ClusterOptions, startCluster } from '../harness/cluster/server.ts';
+import { sharedCluster, startSharedCluster } from '../harness/cluster/shared.ts';
 import { Worker } from '../harness/process/worker.ts';
 
 const serviceAccount = 'bench';
@@ -35,8 +35,8 @@ export class Site implements AsyncDisposable {
     this.#end = end;
   }
 
-  static async open(): Promise<Site> {
-    const stopCluster = await startSharedCluster();
+  static async open(options?: ClusterOptions): Promise<Site> {
+    const stopCluster = await startSharedCluster(options);
     const cluster = await sharedCluster();
     return Site.on(cluster, async (namespace) => {
       await cluster.deleteNamespace(namespace);

@@ -33,7 +33,7 @@ export const BUSY_SCENARIOS = SCENARIOS.map(({ name }) => name);
 /** Measures what an outage costs a busy process. */
 export async function busyOutages(names: readonly string[]): Promise<Figure[]> {
   build();
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const { name, run } of SCENARIOS.filter((one) => names.includes(one.name))) {
     const found = await runWith(cluster, run);

@@ -20,7 +20,10 @@ const RECOVERY_MS = 35_000;
 export async function fleetOutage(): Promise<Figure[]> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-bench-'));
   const audit = await AuditLog.create(directory.path);
-  await using cluster = await startCluster({ apiServerArguments: audit.apiServerArguments });
+  await using cluster = await startCluster({
+    servingKey: 'rsa',
+    apiServerArguments: audit.apiServerArguments,
+  });
   await using site = await Site.on(cluster);
   const workers = await Promise.all(
     Array.from({ length: PROCESSES }, () => site.worker('fleet-worker.ts')),

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createServingCertificate } from '../../harness/cluster/certificates.ts';
+import { createServingCertificate, LOOPBACK_NAMES } from '../../harness/cluster/certificates.ts';
 import { CLEAR, FaultProxy } from '../../harness/cluster/fault-proxy.ts';
 import type { Cluster } from '../../harness/cluster/server.ts';
 
@@ -30,7 +30,11 @@ export class LoadBalancer implements Disposable {
   }
 
   static async start(cluster: Cluster): Promise<LoadBalancer> {
-    const { certificate, key } = await createServingCertificate(cluster.connection.authority);
+    const { certificate, key } = await createServingCertificate(
+      cluster.connection.authority,
+      LOOPBACK_NAMES,
+      'rsa',
+    );
     const errorServer = createServer({ cert: certificate, key, keepAliveTimeout: 90_000 });
     await once(errorServer.listen(0, '127.0.0.1'), 'listening');
     const [{ port }] = cluster.apiServers;

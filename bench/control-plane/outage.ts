@@ -23,7 +23,7 @@ const FAULTS: Readonly<Record<string, (proxy: FaultProxy) => void>> = {
 
 /** Counts the holders that keep their lock through a short outage, in which connections are refused or hang. */
 export async function shortOutages(): Promise<Figure[]> {
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const [name, fault] of Object.entries(FAULTS)) {
     for (const ms of OUTAGES_MS) figures.push(...(await outage(cluster, name, fault, ms)));

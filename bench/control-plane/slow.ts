@@ -33,7 +33,7 @@ const COLUMNS: readonly Column[] = [
 
 /** Measures the share of a minute for which a holder works while every write is slow. */
 export async function slowWrites(): Promise<Figure[]> {
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({ servingKey: 'rsa' });
   using webhook = await SlowWebhook.start(cluster);
   const measure = async (column: Column): Promise<Figure[]> => {
     const namespace = await cluster.createNamespace();

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { applicationRules, podOf } from '../../harness/cluster/application.ts';
 import { Guarded } from '../../harness/cluster/guarded.ts';
-import startSharedCluster, { sharedCluster } from '../../harness/cluster/shared.ts';
+import { sharedCluster, startSharedCluster } from '../../harness/cluster/shared.ts';
 import { Worker } from '../../harness/process/worker.ts';
 import { sum } from '../../harness/util/statistics.ts';
 import { newestRelease } from '../newest-release.ts';
@@ -32,7 +32,7 @@ export async function measure(): Promise<Figure[]> {
   });
   const runs = (positionals.length > 0 ? positionals : DEFAULT_RUNS).map(parseRun);
   await using stack = new AsyncDisposableStack();
-  stack.defer(await startSharedCluster());
+  stack.defer(await startSharedCluster({ servingKey: 'rsa' }));
   const cluster = stack.adopt(await sharedCluster(), (access) => access.close());
   const figures: Figure[] = [];
   for (const { name, scenario, size } of runs) {

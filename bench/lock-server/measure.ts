@@ -41,7 +41,7 @@ export async function measure(): Promise<Figure[]> {
   checkPeers(...chosen.flatMap(({ peers }) => peers));
   // Build before starting the API server. Otherwise the API server would close our idle connections during the build.
   build();
-  await using site = await Site.open();
+  await using site = await Site.open({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const { name, load } of chosen) {
     const scenario = await load();

@@ -47,7 +47,7 @@ export async function measure(): Promise<Figure[]> {
     throw new Error(`the scenarios are ${Object.keys(scenarios).join(', ')}`);
   if (!loads.every((load) => load > 0)) throw new Error('--loads takes numbers, such as 2,10');
   build();
-  await using site = await Site.open();
+  await using site = await Site.open({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const [name, run] of Object.entries(scenarios)) {
     if (names.length === 0 ? name !== 'released' : names.includes(name))

@@ -21,8 +21,19 @@ export interface KeyPair {
   readonly key: string;
 }
 
-// Use ECDSA, because generating a P-256 key takes a millisecond, and an RSA key up to half a second.
+export type KeyType = keyof typeof KEY_ALGORITHMS;
+
+// The default is ECDSA, because generating a P-256 key takes a millisecond, and an RSA key up to half a second.
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
+const KEY_ALGORITHMS = {
+  ecdsa: algorithm,
+  rsa: {
+    name: 'RSASSA-PKCS1-v1_5',
+    modulusLength: 2048,
+    publicExponent: new Uint8Array([1, 0, 1]),
+    hash: 'SHA-256',
+  },
+};
 const lifetimeMilliseconds = 365 * 24 * 3600 * 1000;
 // Backdate the certificates. Otherwise a client with a slow clock would reject them as not yet valid.
 const backdateMilliseconds = 3600 * 1000;
@@ -55,6 +66,7 @@ export async function createIntermediateAuthority(parent: KeyPair, name: string)
 export async function createServingCertificate(
   authority: KeyPair,
   names: readonly [string, ...string[]] = LOOPBACK_NAMES,
+  keyType?: KeyType,
 ): Promise<KeyPair> {
   return issue(
     authority,
@@ -65,6 +77,8 @@ export async function createServingCertificate(
         names.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
       ),
     ],
+    KeyUsageFlags.digitalSignature,
+    keyType,
   );
 }
 
@@ -83,16 +97,7 @@ export async function createClientCertificate(
 
 /** Creates the private key that signs service account tokens. It is an RSA key, as on nearly every real cluster. */
 export async function createTokenKey(): Promise<string> {
-  const keys = await webcrypto.subtle.generateKey(
-    {
-      name: 'RSASSA-PKCS1-v1_5',
-      modulusLength: 2048,
-      publicExponent: new Uint8Array([1, 0, 1]),
-      hash: 'SHA-256',
-    },
-    true,
-    ['sign', 'verify'],
-  );
+  const keys = await webcrypto.subtle.generateKey(KEY_ALGORITHMS.rsa, true, ['sign', 'verify']);
   return exportKey(keys.privateKey);
 }
 
@@ -101,8 +106,12 @@ async function issue(
   subject: Record<string, string[]>[],
   extensions: Extension[],
   usages = KeyUsageFlags.digitalSignature,
+  keyType: KeyType = 'ecdsa',
 ): Promise<KeyPair> {
-  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const keys = await webcrypto.subtle.generateKey(KEY_ALGORITHMS[keyType], true, [
+    'sign',
+    'verify',
+  ]);
   const certificate = await X509CertificateGenerator.create({
     subject,
     issuer: new X509Certificate(authority.certificate).subject,

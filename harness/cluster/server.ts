@@ -11,6 +11,7 @@ import {
   createClientCertificate,
   createServingCertificate,
   createTokenKey,
+  type KeyType,
 } from './certificates.ts';
 import { createEtcdMembers, type Etcd } from './etcd.ts';
 import { renderKubeconfig } from './kubeconfig.ts';
@@ -25,6 +26,11 @@ export interface ClusterOptions {
   readonly network?: ClusterNetwork;
   /** Whether etcd syncs each write to disk, as in production. Default: false, because test data is disposable. */
   readonly isDurable?: boolean;
+  /**
+   * The key of the serving certificate. Default: `ecdsa`. Measure outages and crowds with `rsa`, as kubeadm uses it: its
+   * handshake costs the server about three times as much.
+   */
+  readonly servingKey?: KeyType;
   /** Default: 1. */
   readonly etcdMembers?: 1 | 3;
   /** The revision at which an etcd of one member starts; default: 1. */
@@ -46,7 +52,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   for (const etcd of members) cleanup.defer(() => etcd.end());
   const port = options.port ?? (await freePort());
   const [connection] = await Promise.all([
-    writeState(directory, port, options.network),
+    writeState(directory, port, options),
     ...members.map((etcd) =>
       initialResourceVersion === undefined ? etcd.start() : etcd.startAt(initialResourceVersion),
     ),
@@ -141,11 +147,11 @@ async function isReady(access: ClusterAccess): Promise<boolean> {
 async function writeState(
   directory: string,
   port: number,
-  network: ClusterNetwork | undefined,
+  { network, servingKey }: ClusterOptions,
 ): Promise<ClusterConnection> {
   const authority = await createAuthority();
   const [serving, adminCertificate, tokenKey] = await Promise.all([
-    createServingCertificate(authority, servingNames(network)),
+    createServingCertificate(authority, servingNames(network), servingKey),
     createClientCertificate(authority, 'admin', ['system:masters']),
     createTokenKey(),
   ]);

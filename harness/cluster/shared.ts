@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LARGE_VERSION } from './large-version.ts';
 import { ClusterAccess, type ClusterConnection } from './access.ts';
-import { startCluster } from './server.ts';
+import { type ClusterOptions, startCluster } from './server.ts';
 
 /** The environment variable with the path of the shared cluster's connection file. Child processes inherit it. */
 export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
@@ -24,19 +24,26 @@ export const sharedInitialVersion =
   isEmbedded || process.env.LEASEHOLD_TEST_STORAGE !== undefined ? undefined : LARGE_VERSION;
 
 /**
- * Starts one cluster for the whole test run, as vitest's `globalSetup`. LEASEHOLD_TEST_CLUSTER may already name a
+ * Starts one cluster for the whole test run. LEASEHOLD_TEST_CLUSTER may already name a
  * cluster, as with `npm run cluster`. The tests then use that cluster and leave it running.
  */
-export default async function setup(): Promise<() => Promise<void>> {
+export async function startSharedCluster(
+  options: ClusterOptions = {},
+): Promise<() => Promise<void>> {
   if (process.env[sharedClusterVariable] !== undefined) {
     return async () => Promise.resolve();
   }
-  const cluster = await startCluster({ initialResourceVersion: sharedInitialVersion });
+  const cluster = await startCluster({ ...options, initialResourceVersion: sharedInitialVersion });
   process.env[sharedClusterVariable] = join(cluster.directory, 'connection.json');
   return async () => {
     Reflect.deleteProperty(process.env, sharedClusterVariable);
     await cluster.stop();
   };
+}
+
+/** The `globalSetup` of vitest. */
+export default function setup(): Promise<() => Promise<void>> {
+  return startSharedCluster();
 }
 
 /** The cluster of this test run. */

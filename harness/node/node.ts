@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterNetwork } from '../cluster/api-server.ts';
 import { eventually } from '../process/program.ts';
-import { type Cluster, startCluster } from '../cluster/server.ts';
+import { type Cluster, type ClusterOptions, startCluster } from '../cluster/server.ts';
 import { findNodeBinaries, type NodeBinaries } from './binaries.ts';
 import { Cgroups } from './cgroups.ts';
 import { Containerd } from './containerd.ts';
@@ -45,7 +45,7 @@ export interface NodeCluster extends AsyncDisposable {
   readonly nodes: readonly [LocalNode, ...LocalNode[]];
 }
 
-interface NodeClusterOptions {
+interface NodeClusterOptions extends Pick<ClusterOptions, 'servingKey'> {
   /** The port of the API server. Default: a free port. */
   readonly port?: number;
   /** The number of nodes. Default: 1. */

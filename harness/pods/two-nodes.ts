@@ -20,7 +20,7 @@ export async function startTwoNodes(
 ): Promise<TwoNodes> {
   await using cleanup = new AsyncDisposableStack();
   const { cluster, nodes, network, directory } = cleanup.use(
-    await startNodes({ count: 2, archives }),
+    await startNodes({ count: 2, archives, servingKey: 'rsa' }),
   );
   const world = await World.create({ ...environment, kubeconfig: cluster.kubeconfigPath });
   cleanup.defer(() => world.end());
