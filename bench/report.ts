@@ -13,6 +13,12 @@ export interface Figure {
 
 /** Prints a table, followed by the values as one line of JSON. */
 export function print(figures: readonly Figure[]): void {
+  console.log(tableOf(figures));
+  const entries = figures.map(({ name, value }) => [name, round(value)] as const);
+  console.log(JSON.stringify(Object.fromEntries(entries)));
+}
+
+export function tableOf(figures: readonly Figure[]): string {
   const rows = figures.map((figure) => [
     figure.name,
     String(round(figure.value)),
@@ -25,12 +31,11 @@ export function print(figures: readonly Figure[]): void {
     (widest, row) => row.map((cell, column) => Math.max(widest[column] ?? 0, cell.length)),
     [],
   );
-  for (const row of table) {
+  const lines = table.map((row) => {
     const cells = row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
-    console.log(cells.join('  ').trimEnd());
-  }
-  const entries = figures.map(({ name, value }) => [name, round(value)] as const);
-  console.log(JSON.stringify(Object.fromEntries(entries)));
+    return cells.join('  ').trimEnd();
+  });
+  return lines.join('\n');
 }
 
 function limitOf({ atMost, atLeast }: Figure): string {

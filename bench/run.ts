@@ -44,7 +44,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./failover/measure.ts'),
   ],
   'control-plane': [
-    'a slow and a stopped API server, compared with client-go; further arguments select scenarios, and `nodes` needs Linux and root',
+    'a slow and a stopped API server, compared with client-go; further arguments select scenarios, and `nodes` needs Linux and root; `brownout` measures the recovery of an API server with a CPU limit (needs Linux), see `brownout --help`',
     () => import('./control-plane/measure.ts'),
   ],
   overload: [

@@ -1,5 +1,6 @@
 import { findElector } from '../../harness/cluster/binaries.ts';
 import type { Figure } from '../report.ts';
+import { brownouts } from './brownout/measure.ts';
 import { BUSY_SCENARIOS, busyOutages } from './busy.ts';
 import { fleetOutage } from './fleet.ts';
 import { longTtlFailover } from './nodes.ts';
@@ -16,10 +17,11 @@ const SCENARIOS: Readonly<Record<string, () => Promise<Figure[]>>> = {
 /** Measures whether healthy holders keep working while the API server is slow or down. Arguments select scenarios. */
 export async function measure(): Promise<Figure[]> {
   const given = process.argv.slice(3);
+  if (given[0] === 'brownout') return brownouts(given.slice(1));
   const names = given.length > 0 ? given : ['slow', 'outage', 'fleet', 'busy'];
   const known = [...Object.keys(SCENARIOS), 'busy', ...BUSY_SCENARIOS];
   if (names.some((name) => !known.includes(name)))
-    throw new Error(`give any of ${known.join(', ')}`);
+    throw new Error(`give any of ${known.join(', ')}; or brownout and its arguments`);
   // Otherwise each of many candidates would build it.
   if (names.some((name) => name in SCENARIOS)) await findElector();
   const figures: Figure[] = [];

@@ -37,6 +37,10 @@ export class ApiServer {
     return this.#options.port;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
   get running(): boolean {
     return this.#process?.running ?? false;
   }

@@ -55,20 +55,22 @@ export async function findEtcdutl(): Promise<string> {
   });
 }
 
-/**
- * Finds or builds the Go program that runs client-go's leader election. A change to the source or to the Go module
- * causes a rebuild.
- */
+/** Finds or builds the Go program that runs client-go's leader election. */
 export async function findElector(): Promise<string> {
+  return findClientGoProgram('elector');
+}
+
+/** Finds or builds a Go program of this directory. A change to its source or to the Go module causes a rebuild. */
+export async function findClientGoProgram(name: 'elector' | 'elector-fleet'): Promise<string> {
   const hash = createHash('sha256');
-  for (const file of ['elector/main.go', 'go.mod', 'go.sum']) {
+  for (const file of [`${name}/main.go`, 'go.mod', 'go.sum']) {
     hash.update(await readFile(join(apiServerModule, file)));
   }
   return buildOnce({
     module: apiServerModule,
-    package: './elector',
-    output: join(await cacheDirectory(), `elector-${hash.digest('hex').slice(0, 16)}`),
-    announcement: 'building the client-go elector once, about half a minute',
+    package: `./${name}`,
+    output: join(await cacheDirectory(), `${name}-${hash.digest('hex').slice(0, 16)}`),
+    announcement: `building the client-go ${name} once, about half a minute`,
   });
 }
 

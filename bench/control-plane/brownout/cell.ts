@@ -1,0 +1,128 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApiServer } from '../../../harness/cluster/api-server.ts';
+import { applicationRules, kubeconfigFile } from '../../../harness/cluster/application.ts';
+import { type Cluster, startCluster } from '../../../harness/cluster/server.ts';
+import { eventually } from '../../../harness/process/program.ts';
+import { processorTimeOf } from '../../proc.ts';
+import type { Cell } from './arguments.ts';
+import { Bystander, type BystanderRequest } from './bystander.ts';
+import { limitCpu } from './cpu-limit.ts';
+import { FAULTS } from './faults.ts';
+import { startFleet } from './fleets.ts';
+import type { GroupOptions, Status } from './group.ts';
+import { Monitor } from './monitor.ts';
+
+const POLL_MS = 500;
+const SETTLE_MS = 3_000;
+const REST_MS = 10_000;
+
+export interface GroupResult extends Status {
+  readonly name: string;
+  readonly size: number;
+  /** From the end of the fault until all work for good. Infinity if they did not recover. */
+  readonly recoveryMs: number;
+  /** The connection attempts of each client during the fault. */
+  readonly faultConnections: readonly number[];
+}
+
+export interface CellResult {
+  readonly groups: readonly GroupResult[];
+  readonly bystander: readonly BystanderRequest[];
+  /** Of the API server. If a fleet stays down while `used` is well below `limit`, the machine was too busy. */
+  readonly cores: { readonly rest: number; readonly limit: number; readonly used: number };
+}
+
+/** Puts one fleet through one fault, on a cluster of its own. */
+export async function runCell(
+  cell: Cell,
+  code: Pick<GroupOptions, 'library' | 'cli'>,
+): Promise<CellResult> {
+  await using stack = new AsyncDisposableStack();
+  const cluster = stack.use(await startCluster({ servingKey: 'rsa' }));
+  const [server] = cluster.apiServers;
+  const namespace = await cluster.createNamespace();
+  const kubeconfig = await fleetKubeconfig(cluster, namespace);
+  const bystander = stack.use(await Bystander.create(cluster));
+  const options = { ...code, kubeconfig, namespace, size: cell.size, standbys: cell.standbys };
+  const groups = await startFleet(stack, cluster, cell.fleet, options);
+  for (const group of groups) {
+    await eventually(
+      `all of ${group.name}`,
+      async () => (await group.status()).working === group.size,
+    );
+  }
+  await sleep(SETTLE_MS);
+  const rest = await coresDuring(server, () => sleep(REST_MS));
+  const limit = cell.cores ?? cell.cpuFactor * rest;
+
+  const monitors = await Promise.all(
+    groups.map(async (one) => new Monitor(one, await one.status())),
+  );
+  let inFault: Status[] = [];
+  const duringFault = async (): Promise<void> => {
+    const endsAt = performance.now() + cell.faultMs;
+    await pollUntil(monitors, (now) => now >= endsAt);
+    inFault = monitors.map(({ status }) => status);
+  };
+  await FAULTS[cell.fault](cluster, duringFault, limit);
+
+  const endedAt = performance.now();
+  stack.use(limitCpu(server, limit));
+  bystander.start();
+  // A recovery that begins within the timeout is still confirmed.
+  const isDecided = (since: number, now: number): boolean =>
+    Math.min(since, now) > endedAt + cell.timeoutMs ||
+    now >= Math.max(since, endedAt) + cell.stableMs;
+  const used = await coresDuring(server, () =>
+    pollUntil(
+      monitors,
+      (now) =>
+        isDecided(bystander.failedAt, now) &&
+        monitors.every((one) => isDecided(one.workingSince, now)),
+    ),
+  );
+  return {
+    groups: monitors.map(({ group: { name, size }, status, workingSince }, index) => ({
+      ...status,
+      name,
+      size,
+      recoveryMs:
+        workingSince > endedAt + cell.timeoutMs ? Infinity : Math.max(0, workingSince - endedAt),
+      faultConnections: inFault[index]?.connections ?? [],
+    })),
+    bystander: await bystander.finish(),
+    cores: { rest, limit, used },
+  };
+}
+
+/** The token names no Pod, because a client that runs outside the Pod of its token behaves differently. */
+async function fleetKubeconfig(cluster: Cluster, namespace: string): Promise<string> {
+  const name = 'fleet';
+  const accounts = `/api/v1/namespaces/${namespace}/serviceaccounts`;
+  await cluster.expect('POST', accounts, { metadata: { name } });
+  await cluster.grant(namespace, { kind: 'ServiceAccount', name, namespace }, applicationRules());
+  const { status } = await cluster.expect<{ status: { token: string } }>(
+    'POST',
+    `${accounts}/${name}/token`,
+    { spec: {} },
+  );
+  return kubeconfigFile(cluster, name, { token: status.token });
+}
+
+async function pollUntil(
+  monitors: readonly Monitor[],
+  isDone: (now: number) => boolean,
+): Promise<void> {
+  while (!isDone(performance.now())) {
+    await sleep(POLL_MS);
+    await Promise.all(monitors.map((monitor) => monitor.poll()));
+  }
+}
+
+async function coresDuring(server: ApiServer, work: () => Promise<void>): Promise<number> {
+  const startedAt = performance.now();
+  const before = processorTimeOf(server.pid);
+  await work();
+  if (!server.running) throw new Error('the API server has exited');
+  return (processorTimeOf(server.pid) - before) / (performance.now() - startedAt);
+}
