@@ -9,7 +9,7 @@ import { Bystander, type BystanderRequest } from './bystander.ts';
 import { limitCpu } from './cpu-limit.ts';
 import { FAULTS } from './faults.ts';
 import { startFleet } from './fleets.ts';
-import type { GroupOptions, Status } from './group.ts';
+import type { Group, GroupOptions, Status } from './group.ts';
 import { Monitor } from './monitor.ts';
 
 const POLL_MS = 500;
@@ -45,19 +45,10 @@ export async function runCell(
   const bystander = stack.use(await Bystander.create(cluster));
   const options = { ...code, kubeconfig, namespace, size: cell.size, standbys: cell.standbys };
   const groups = await startFleet(stack, cluster, cell.fleet, options);
-  for (const group of groups) {
-    await eventually(
-      `all of ${group.name}`,
-      async () => (await group.status()).working === group.size,
-    );
-  }
-  await sleep(SETTLE_MS);
-  const rest = await coresDuring(server, () => sleep(REST_MS));
+  const rest = await eventually('the fleet to be at rest', () => coresAtRest(server, groups));
   const limit = cell.cores ?? cell.cpuFactor * rest;
 
-  const monitors = await Promise.all(
-    groups.map(async (one) => new Monitor(one, await one.status())),
-  );
+  const monitors = await startMonitors(groups);
   let inFault: Status[] = [];
   const duringFault = async (): Promise<void> => {
     const endsAt = performance.now() + cell.faultMs;
@@ -107,6 +98,25 @@ async function fleetKubeconfig(cluster: Cluster, namespace: string): Promise<str
     { spec: {} },
   );
   return kubeconfigFile(cluster, name, { token: status.token });
+}
+
+/** Returns undefined unless all clients work throughout, because their recovery would inflate the CPU limit. */
+async function coresAtRest(
+  server: ApiServer,
+  groups: readonly Group[],
+): Promise<number | undefined> {
+  const monitors = await startMonitors(groups);
+  const isAtRest = (): boolean =>
+    monitors.every(({ group, status }) => status.working === group.size && status.lost === 0);
+  if (!isAtRest()) return undefined;
+  await sleep(SETTLE_MS);
+  const cores = await coresDuring(server, () => sleep(REST_MS));
+  await Promise.all(monitors.map((monitor) => monitor.poll()));
+  return isAtRest() ? cores : undefined;
+}
+
+function startMonitors(groups: readonly Group[]): Promise<Monitor[]> {
+  return Promise.all(groups.map(async (group) => new Monitor(group, await group.status())));
 }
 
 async function pollUntil(

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { serve } from '../../../harness/process/worker.ts';
+import { POLL_TIMEOUT_MS } from '../../../harness/util/durations.ts';
 import type * as Library from '../../../src/index.ts';
 import { RENEWAL_INTERVAL_MS, type GroupOptions, type Status } from './group.ts';
 
@@ -72,7 +73,12 @@ serve({
   async start(options: GroupOptions & { readonly workload: Workload }) {
     const { kubeconfig, namespace, size, standbys, workload } = options;
     const { connect } = (await import(pathToFileURL(options.library).href)) as typeof Library;
-    const settings = { kubeconfig, namespace, ...(workload === 'long-ttl' && { ttl: 300_000 }) };
+    const settings = {
+      kubeconfig,
+      namespace,
+      connectTimeout: POLL_TIMEOUT_MS,
+      ...(workload === 'long-ttl' && { ttl: 300_000 }),
+    };
     const count = size * (1 + standbys);
     const starts = Array.from({ length: count }, (_, index) => {
       const client = {
