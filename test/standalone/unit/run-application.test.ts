@@ -30,6 +30,7 @@ it('the supervisor keeps running if sending a signal to its command fails with E
 });
 
 it('a lock server that crashes at every start is restarted with increasing backoff until SIGTERM', async () => {
+  vi.mocked(printMessage).mockImplementation(() => undefined);
   const running = superviseServer(['sh', '-c', 'kill -9 $$'], process.env);
   await vi.waitFor(
     () => {
