@@ -72,6 +72,12 @@ export class ApiServer {
     this.#process?.signal(signal);
   }
 
+  /** Stops the server as the kubelet does: with SIGTERM, and with SIGKILL after the grace period. */
+  async shutDown(gracePeriodMs: number): Promise<void> {
+    using _timer = setTimeout(() => this.signal('SIGKILL'), gracePeriodMs);
+    await this.#process?.end('SIGTERM');
+  }
+
   async end(): Promise<void> {
     await this.#process?.end();
   }

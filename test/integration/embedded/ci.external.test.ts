@@ -65,12 +65,15 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     });
   });
 
-  test('leaves the tests of hosts to the full tier', () => {
-    const hosts = 'npm run test:cluster -- cluster/hosts/ releases=all';
-    expect(runCi('--full', 'hosts').commands).toContain(hosts);
+  test.each([
+    ['hosts', '**/*'],
+    ['replicas', '*'],
+  ])('leaves the tests of %s to the full tier', (step, files) => {
+    const command = `npm run test:cluster -- cluster/${step}/ releases=all`;
+    expect(runCi('--full', step).commands).toContain(command);
     const { commands } = runCi();
-    expect(commands).not.toContain(hosts);
-    expect(commands.join('\n')).toContain('--exclude **/cluster/hosts/**/*.test.ts');
+    expect(commands).not.toContain(command);
+    expect(commands.join('\n')).toContain(`--exclude **/cluster/${step}/${files}.test.ts`);
   });
 
   test('runs each file of the cluster suite that the first tier excludes', () => {
