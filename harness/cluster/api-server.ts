@@ -37,6 +37,10 @@ export class ApiServer {
     return this.#options.port;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
   get running(): boolean {
     return this.#process?.running ?? false;
   }
@@ -66,6 +70,12 @@ export class ApiServer {
 
   signal(signal: NodeJS.Signals): void {
     this.#process?.signal(signal);
+  }
+
+  /** Stops the server as the kubelet does: with SIGTERM, and with SIGKILL after the grace period. */
+  async shutDown(gracePeriodMs: number): Promise<void> {
+    using _timer = setTimeout(() => this.signal('SIGKILL'), gracePeriodMs);
+    await this.#process?.end('SIGTERM');
   }
 
   async end(): Promise<void> {
