@@ -33,6 +33,7 @@ public final class LeaseholdClient {
 
     LeaseholdClient(Transport transport, Clock clock) {
         this(new Acquirer(new Sidecar(transport, clock)), null, new Options(Map.of()));
+        Log.retainLogger();
     }
 
     private LeaseholdClient(Acquirer acquirer, String server, Options defaults) {

@@ -8,6 +8,9 @@ final class Log {
 
     private Log() {}
 
+    /** Initializes this class. java.util.logging drops a logger with its handlers unless somebody refers to it. */
+    static void retainLogger() {}
+
     static void warn(String message) {
         warn(message, null);
     }

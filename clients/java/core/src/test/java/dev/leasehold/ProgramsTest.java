@@ -47,6 +47,13 @@ class ProgramsTest {
     }
 
     @Test
+    void aLogHandlerSurvivesAGarbageCollectionBeforeTheFirstWarning() throws Exception {
+        try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+            assertEquals(List.of("logged the loss"), run(JAVA_HOME, server, "LogHandler"));
+        }
+    }
+
+    @Test
     void virtualThreadsShareALockOnOneCarrierAndCannotStarveRenewals() throws Exception {
         String javaHome = Runtime.version().feature() >= 21 ? JAVA_HOME : System.getenv("JAVA_21_HOME");
         assumeTrue(javaHome != null, "set JAVA_21_HOME to a JVM 21 or later");
