@@ -46,7 +46,7 @@ class Held:
     """Set when the hold is lost or released, or when somebody asks for a release."""
 
     def __init__(self, claim: Claim, grant: Grant) -> None:
-        self._name = claim.name
+        vars(self)["name"] = claim.name
         self.fence = grant.fence
         self.release_reason = None
         self.lost = Event(self._remaining)
@@ -80,7 +80,21 @@ class Held:
 
     @name.setter
     def name(self, name: str) -> None:
-        self._name = name
+        vars(self)["name"] = name
+
+    @name.deleter
+    def name(self) -> None:
+        vars(self).pop("name", None)
+
+    @property
+    def _name(self) -> str:
+        """The name without the warning. `vars()` and `mock.patch` expect it under "name"."""
+        try:
+            name: str = vars(self)["name"]
+        except KeyError:
+            # This error makes a nested view fall back to the name of its hold.
+            raise AttributeError("name") from None
+        return name
 
     @property
     def valid(self) -> bool:

@@ -6,6 +6,7 @@ import asyncio
 import contextvars
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
+from unittest import mock
 
 import pytest
 from support import TIMEOUT, eventually_async, forever, in_background
@@ -184,3 +185,17 @@ def test_only_a_check_by_the_same_work_after_the_release_prevents_the_warning(fa
     assert not caplog.text
     careless.run(current_name)
     assert "Check valid first" in caplog.text
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+def test_the_name_can_be_patched_and_is_restored(fake, is_nested):
+    with fake.election("outer") if is_nested else nullcontext(), fake.lock("x") as held:
+        for target in (held, leasehold.current()):
+            with mock.patch.object(target, "name", "patched"):
+                assert target.name == current_name() == "patched"
+            assert target.name == current_name() == "x"
+
+
+def test_vars_contains_the_name(fake):
+    with fake.lock("x") as held:
+        assert vars(held)["name"] == "x"
