@@ -1,6 +1,7 @@
 import type { Deps } from '../util/deps.ts';
 import { isError, isLeaseholdError, textOf, unlessThrown } from '../util/errors.ts';
 import type { LeaseholdEvent } from '../util/events.ts';
+import type { Wait } from './task-tracker.ts';
 
 /** How long work may continue after its signal before it is reported. */
 const WARN_AFTER_MS = 5_000;
@@ -16,6 +17,14 @@ const MAX_CAUSES = 8;
 
 type WorkId = Pick<Extract<LeaseholdEvent, { type: 'work-stuck' }>, 'kind' | 'name'>;
 
+/** Kept beside the events, because only their messages need it, and their fields are public API. */
+const waitsByReport = new WeakMap<LeaseholdEvent, readonly string[]>();
+
+/** Returns the locks that the work of a `work-stuck` or `exiting` event was waiting for, the longest wait first. */
+export function waitsOf(report: LeaseholdEvent): readonly string[] {
+  return waitsByReport.get(report) ?? [];
+}
+
 /**
  * Checks that one `run()` callback stops after its signal has aborted. Reports work that does not, and exits the process
  * if `exitOnStuckWork` is set. It has no timers until the signal aborts.
@@ -24,14 +33,21 @@ export class StopMonitor {
   readonly #deps: Deps;
   readonly #work: WorkId;
   readonly #hold: { readonly valid: boolean };
+  readonly #waits: Iterable<Wait>;
   #abortedAt: number | undefined;
   #hasEnded = false;
   readonly #cancels: (() => void)[] = [];
 
-  constructor(deps: Deps, work: WorkId, hold: { readonly valid: boolean }) {
+  constructor(
+    deps: Deps,
+    work: WorkId,
+    hold: { readonly valid: boolean },
+    waits: Iterable<Wait> = [],
+  ) {
     this.#deps = deps;
     this.#work = work;
     this.#hold = hold;
+    this.#waits = waits;
   }
 
   /** Called when the work is asked to stop while its hold is still renewed. */
@@ -70,18 +86,23 @@ export class StopMonitor {
     this.#schedule(WARN_AFTER_MS, () => {
       const fields = this.#eventFields();
       if (fields.isHeld && this.#deps.isStepDownWarningMuted?.()) return;
-      this.#deps.observe({ type: 'work-stuck', ...fields });
+      this.#report({ type: 'work-stuck', ...fields });
     });
   }
 
   #exitAfter(delay: number): void {
-    const { exitPolicy, observe } = this.#deps;
+    const { exitPolicy } = this.#deps;
     if (!exitPolicy) return;
     this.#schedule(delay, () => {
       const event = { type: 'exiting', ...this.#eventFields() } as const;
-      observe(event);
+      this.#report(event);
       exitPolicy.exit(event);
     });
+  }
+
+  #report(event: LeaseholdEvent): void {
+    waitsByReport.set(event, [...new Set(Array.from(this.#waits, ({ what }) => what))]);
+    this.#deps.observe(event);
   }
 
   #schedule(delay: number, task: () => void): void {

@@ -14,6 +14,14 @@ interface Work {
    * callback.
    */
   isOver: boolean;
+  /** Set by {@link trackWaits}. */
+  waits?: Set<Wait>;
+}
+
+/** A call that waits for a lock or a permit. */
+export interface Wait {
+  /** A description for messages, such as `lock invoices`. */
+  readonly what: string;
 }
 
 interface PendingClose {
@@ -150,5 +158,22 @@ export function registerHold(): () => void {
   return () => {
     work.holds -= 1;
     if (work.holds === 0) work.of.leave(work);
+  };
+}
+
+/** Returns a live set of the waits inside the current application callback, from now on. */
+export function trackWaits(): ReadonlySet<Wait> | undefined {
+  const work = currentWork.getStore()?.at(-1);
+  return work && (work.waits ??= new Set());
+}
+
+/** Records a wait in the enclosing callbacks that track theirs. Call the returned function when the wait ends. */
+export function registerWait(what: string): (() => void) | undefined {
+  const works = currentWork.getStore();
+  if (!works?.some(({ waits }) => waits)) return undefined;
+  const wait = { what };
+  for (const { waits } of works) waits?.add(wait);
+  return () => {
+    for (const { waits } of works) waits?.delete(wait);
   };
 }

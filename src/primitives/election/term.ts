@@ -5,6 +5,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
+import { trackWaits } from '../../callbacks/task-tracker.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import { versionOf, type Lease } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
@@ -173,7 +174,12 @@ export class Term implements Leadership {
    */
   async run(work: () => unknown): Promise<void> {
     const { deps } = this.#candidate.context;
-    const monitor = new StopMonitor(deps, { kind: 'election', name: this.name }, this);
+    const monitor = new StopMonitor(
+      deps,
+      { kind: 'election', name: this.name },
+      this,
+      trackWaits(),
+    );
     this.#stopMonitor = monitor;
     try {
       await this.#scope.run(work);

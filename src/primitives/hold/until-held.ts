@@ -3,6 +3,7 @@ import { inBackground, pause, type Clock } from '../../util/clock.ts';
 import { limitOf, secondsHintSuffix } from '../../util/duration.ts';
 import { asError, invalid, isError, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { soon } from '../../util/soon.ts';
+import { registerWait } from '../../callbacks/task-tracker.ts';
 import {
   currentCaller,
   type Caller,
@@ -64,6 +65,7 @@ class PendingCall {
   #cancelTimer: (() => void) | undefined;
   #cancelWait: CancelWait | undefined;
   #stopListening: (() => void) | undefined;
+  #unregister: (() => void) | undefined;
   #deadlockWatch: { stop(): void } | undefined;
   #isSettled = false;
 
@@ -106,6 +108,7 @@ class PendingCall {
           (held) => this.#onGranted(held),
           (error) => this.#onError(error),
         );
+    if (!this.#isSettled) this.#unregister = registerWait(this.#request.what);
   }
 
   get #remainingMs(): number {
@@ -195,6 +198,7 @@ class PendingCall {
     this.#cancelTimer?.();
     this.#deadlockWatch?.stop();
     this.#stopListening?.();
+    this.#unregister?.();
   }
 }
 

@@ -327,3 +327,32 @@ it.each([
   await using cluster = new TestCluster();
   expect(() => cluster.process('first', { exitOnStuckWork })).toThrow(message);
 });
+
+it('the report of a stuck leader names only the locks that its own work still waits for', async () => {
+  await using cluster = new TestCluster();
+  const busy = ['unrelated', 'aborted', 'oldest', 'later'];
+  await cluster.settled(cluster.process('holder').leasehold.lockAll(busy).acquire());
+  const leader = cluster.process('leader');
+  const { leasehold } = leader;
+  const wait = (name: string, options = {}) =>
+    leasehold
+      .lock(name)
+      .run(hang, options)
+      .catch(() => undefined);
+  void wait('unrelated');
+  void leasehold
+    .election('x')
+    .run(({ signal }) =>
+      Promise.all([
+        wait('aborted', { signal }),
+        wait('granted'),
+        wait('oldest'),
+        wait('later'),
+        wait('later'),
+      ]),
+    );
+  await cluster.advance('1s');
+  void leasehold.election('x').resign();
+  await cluster.advance('1m');
+  expect(warningsOf(leader)).toContain('it is waiting for lock oldest and 1 more.');
+});
