@@ -74,6 +74,11 @@ export class Background implements OnApplicationShutdown {
     this.#hasStarted = true;
     const declarations = new Declarations(this.#modules);
     this.#startAll(declarations.all());
+    for (const name of declarations.duplicateLeaders()) {
+      this.#logger.warn(
+        `several modules provide ${name}, so the leader runs its @WhileLeading methods once for each instance: provide it in one module, and export it from there. If you intend several instances, give each its own token`,
+      );
+    }
     // Nest has no hook for lazily loaded modules, so check each new instance for jobs and elections to start.
     observeInstances(this.#modules, (instance) => {
       try {
@@ -117,6 +122,8 @@ export class Background implements OnApplicationShutdown {
       for (const { run } of enclosingCalls()) run?.markInterruptible();
       this.#warnIfInJob(election);
       this.#warnIfBeforeStart(election, method);
+      for (const runner of this.#runners)
+        if (runner.election === election) runner.warnIfCallerOf(method);
       return;
     }
     const { leadership } = term;

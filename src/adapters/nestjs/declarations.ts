@@ -125,6 +125,24 @@ export class Declarations {
     ];
   }
 
+  /** Returns the names of the collected classes with `@WhileLeading` that have several instances under one token. */
+  duplicateLeaders(): ReadonlySet<string> {
+    const leaders = new Set(this.#leaders.map(({ instance }) => instance));
+    const provided = this.#wrappers().flatMap((wrapper) => {
+      const instance = wrapper.isAlias ? undefined : singletonOf(wrapper);
+      return instance && leaders.has(instance) ? [{ token: wrapper.token, instance }] : [];
+    });
+    const duplicates = provided.filter((one) =>
+      provided.some(
+        ({ token, instance }) =>
+          token === one.token &&
+          instance !== one.instance &&
+          prototypeOf(instance) === prototypeOf(one.instance),
+      ),
+    );
+    return new Set(duplicates.map(({ instance }) => instance.constructor.name));
+  }
+
   #wrappers(): readonly Wrapper[] {
     return [...this.#modules.values()].flatMap((module) => [
       ...module.providers.values(),

@@ -5,7 +5,7 @@ import { pause, type Clock } from '../../util/clock.ts';
 import { unlessThrown } from '../../util/errors.ts';
 import { isAbort } from '../../callbacks/stop-monitor.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
-import { runWithHold, scopedHold } from './current-hold.ts';
+import { enclosingCalls, runWithHold, scopedHold, type Hold } from './current-hold.ts';
 import type { LeaderMethod } from './declarations.ts';
 
 /** Only the leader retries, so the delays need no jitter. */
@@ -22,7 +22,10 @@ export class LeaderRunner {
   readonly #label: string;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  #hasWarned = false;
+  /** Identifies the calls of this method among the enclosing calls. */
+  readonly #holds = new WeakSet<Hold>();
+  #hasWarnedOfReturn = false;
+  #hasWarnedOfSkip = false;
 
   constructor(method: LeaderMethod, clock: Clock, logger: Logger) {
     const { name, instance, key } = method;
@@ -56,18 +59,29 @@ export class LeaderRunner {
     }
   }
 
+  /** Warns if this method made the skipped `@LeaderOnly` call during a handover. After a loss, the skip is intended. */
+  warnIfCallerOf(skipped: string): void {
+    if (this.#hasWarnedOfSkip) return;
+    if (!enclosingCalls().some(({ hold }) => this.#holds.has(hold) && hold.valid)) return;
+    this.#hasWarnedOfSkip = true;
+    this.#logger.warn(
+      `the call of ${skipped} inside ${this.#label} was skipped, because @LeaderOnly starts no call while the term is ending: call a method without that decorator, which checks leadership.valid and writes with leadership.fence; see docs/guides/nestjs.md`,
+    );
+  }
+
   /** Each call has its own scope, so that its error aborts neither the term nor other calls. */
   #call(leadership: Leadership): Promise<unknown> {
     const { instance, key } = this.#method;
     const method = Reflect.get(instance, key) as (leadership: Leadership) => unknown;
     const scope = new WorkScope(leadership, [leadership]);
     const hold = scopedHold(leadership, scope);
+    this.#holds.add(hold);
     return scope.run(() => runWithHold(hold, [], () => method.call(instance, hold)));
   }
 
   #warnOfReturn(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
+    if (this.#hasWarnedOfReturn) return;
+    this.#hasWarnedOfReturn = true;
     this.#logger.warn(
       `${this.#label} has returned while this process still leads, so a handover does not wait for its work: start the work, await untilAborted(signal), and stop the work in finally`,
     );

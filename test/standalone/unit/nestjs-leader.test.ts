@@ -7,9 +7,11 @@ import {
   currentHold,
   LeaderOnly,
   LeaseholdModule,
+  Locked,
   WhileLeading,
   type LeaseholdModuleOptions,
 } from '../../../src/adapters/nestjs/index.ts';
+import { TEXTS } from '../../../src/client/log.ts';
 import { Leasehold, untilAborted, type Leadership } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { failure } from './diagnostics.ts';
@@ -268,4 +270,120 @@ describe('a skipped call of a @LeaderOnly method', () => {
     await (await start('c', [Importer])).app.get(Importer).run();
     expect(warnings).toEqual([]);
   });
+});
+
+describe('a @LeaderOnly call at the end of a term', () => {
+  @Injectable()
+  class Buffered {
+    flushes = 0;
+    cleanUp = () => this.flush();
+
+    @WhileLeading('e')
+    async consume({ signal }: Leadership): Promise<void> {
+      await untilAborted(signal);
+      await this.cleanUp();
+    }
+
+    @LeaderOnly('e')
+    flush(): Promise<void> {
+      this.flushes += 1;
+      return Promise.resolve();
+    }
+
+    @LeaderOnly('other')
+    flushOther(): Promise<void> {
+      return Promise.resolve();
+    }
+  }
+
+  it('is skipped inside @WhileLeading, and warns once', async () => {
+    const { app, election } = await start('a', [Buffered]);
+    await cluster.settled(election.resign());
+    await cluster.advance('1m');
+    await cluster.settled(app.close());
+    expect(app.get(Buffered).flushes).toBe(0);
+    expect(warnings).toEqual([
+      expect.stringContaining(
+        "Buffered.flush inside @WhileLeading('e') of Buffered.consume was skipped",
+      ),
+    ]);
+  });
+
+  it('does not warn after a loss', async () => {
+    const { app, process } = await start('a', [Buffered]);
+    const flush = vi.spyOn(app.get(Buffered), 'flush');
+    process.disconnect();
+    await cluster.advance('1m');
+    expect(flush).toHaveBeenCalledOnce();
+    expect(warnings).toEqual([]);
+  });
+
+  it('does not warn outside of the method, or for another election', async () => {
+    await cluster.settled(cluster.process('b').leasehold.election('other').acquire());
+    const { app, election } = await start('a', [Buffered]);
+    const buffered = app.get(Buffered);
+    buffered.cleanUp = () => buffered.flushOther().then(() => new Promise(() => undefined));
+    void election.resign();
+    await cluster.advance('1s');
+    await buffered.flush();
+    expect([cluster.leader('e'), buffered.flushes, warnings]).toEqual(['a', 0, []]);
+  });
+});
+
+describe('a @WhileLeading provider in several modules', () => {
+  /** Starts an application with one module for each provider. */
+  async function startModules(providers: Provider[]): Promise<void> {
+    const modules = providers.map((provider) => {
+      @Module({ providers: [provider], exports: [provider] })
+      class Feature {}
+      return { module: Feature, global: true };
+    });
+    const imports = [LeaseholdModule.forClient(cluster.process('a').leasehold), ...modules];
+    await (await Test.createTestingModule({ imports }).compile()).init();
+    await cluster.advance('1s');
+  }
+
+  it('runs in each instance, and warns once', async () => {
+    const { Consumer, signals } = leader();
+    await startModules([Consumer, Consumer, Consumer]);
+    expect(signals).toHaveLength(3);
+    expect(warnings).toEqual([expect.stringContaining('several modules provide Consumer')]);
+  });
+
+  it('runs once without a warning if one module exports it', async () => {
+    const { Consumer, signals } = leader();
+    await startModules([Consumer, { provide: 'alias', useExisting: Consumer }]);
+    expect([signals.length, warnings]).toEqual([1, []]);
+  });
+
+  it('does not warn of different tokens, or of different classes under one token', async () => {
+    const { Consumer, signals } = leader();
+    await startModules([
+      { provide: 'east', useClass: Consumer },
+      { provide: 'west', useClass: Consumer },
+      { provide: 'west', useClass: leader().Consumer },
+    ]);
+    expect([signals.length, warnings]).toEqual([2, []]);
+  });
+});
+
+it('the exit names the lock that a @Locked call awaits after a lost term', async () => {
+  @Injectable()
+  class Payments {
+    @WhileLeading('e')
+    @Locked('account')
+    pay(): Promise<void> {
+      return Promise.resolve();
+    }
+  }
+  await cluster.settled(cluster.process('b').leasehold.lock('account').acquire());
+  const process = cluster.process('a', { exitOnStuckWork: true });
+  const imports = [LeaseholdModule.forClient(process.leasehold)];
+  await (await Test.createTestingModule({ imports, providers: [Payments] }).compile()).init();
+  await cluster.advance('1s');
+  process.disconnect();
+  await cluster.advance('20s');
+  expect(process.events.filter((event) => event.type === 'exiting').map(TEXTS.exiting)).toEqual([
+    expect.stringMatching(/waiting for lock account\. .* injected client/),
+  ]);
 });
