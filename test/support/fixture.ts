@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect } from 'vitest';
@@ -72,6 +72,15 @@ async function createFixture() {
     run,
     serve,
     file,
+
+    /** Returns the environment for a program that calls `connect()` without a namespace. */
+    async programEnvironment(): Promise<{ KUBECONFIG: string }> {
+      const config = JSON.parse(await readFile(application.KUBECONFIG, 'utf8')) as {
+        contexts: { context: { namespace?: string } }[];
+      };
+      for (const { context } of config.contexts) context.namespace = namespace;
+      return { KUBECONFIG: await file(JSON.stringify(config)) };
+    },
 
     /** Returns the path of a kubeconfig for a user who has only these permissions in the namespace. */
     async user(name: string, rules: readonly PolicyRule[]): Promise<string> {

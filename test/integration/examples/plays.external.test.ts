@@ -121,6 +121,12 @@ testExample('bullmq', REDIS, (output) => {
   expect(makers.some(([, name]) => name !== told)).toBe(true);
 });
 
+// A plain Node.js leader hands its queue over to a NestJS replica.
+testExample('leader-queue', REDIS, (output) => {
+  expect(output).toMatch(/^node {2}has shipped order 1$.*^nest {2}has shipped order 2$/ms);
+  expect(output).toMatch(/^2 jobs completed, 0 failed$/m);
+});
+
 // One replica runs the Prisma migrations, and afterwards all replicas serve requests.
 testExample('prisma', POSTGRES, (output) => {
   expect(output.match(/runs prisma migrate deploy$/gm)).toHaveLength(1);
