@@ -29,6 +29,7 @@ declare global {
   function print(held: Held): Promise<void>;
   function compute(step: number): Promise<void>;
   function lead(leadership: Leadership): Promise<void>;
-  const consumer: { start(): Promise<void>; stop(): Promise<void> };
+  function createConsumer(): { start(): Promise<void>; stop(): Promise<void> };
+  function saveProgress(fence: bigint): Promise<void>;
   const database: { query(sql: string, values: unknown[]): Promise<{ rowCount: number }> };
 }

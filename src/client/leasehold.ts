@@ -191,7 +191,8 @@ export class Leasehold implements AsyncDisposable {
    * the holder's TTL and lock-delay, unless the process gets SIGTERM or SIGINT.
    *
    * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
-   * that await `close()`. So exit the process only after `run()` has returned.
+   * that await `close()`. So exit the process only after `run()` has returned. The same applies to a listener that the
+   * callback triggers, such as one for `unhandledRejection`: see `docs/guides/consumers.md`.
    */
   close(): Promise<void> {
     return this.closeBy('call');

@@ -96,8 +96,9 @@ export class Election {
    * import { untilAborted } from 'leasehold';
    *
    * await leasehold.election('controller').run(async ({ signal }) => {
+   *   const consumer = createConsumer(); // a new one in each term
    *   try {
-   *     await consumer.start();
+   *     await consumer.start(); // if it blocks, see docs/guides/consumers.md
    *     await untilAborted(signal);
    *   } finally {
    *     await consumer.stop();

@@ -1,35 +1,95 @@
 import { compileFunction } from 'node:vm';
-import { expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
+import { TEXTS } from '../../../src/client/log.ts';
 import { untilAborted } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
+import { pause } from '../../../src/util/clock.ts';
+
+const GUIDE = 'docs/guides/consumers.md';
+const AWAIT = 'await consumer.start()';
+const RACE = 'Promise.race';
+
+let cluster: TestCluster;
+let log: string[];
+
+beforeEach(() => {
+  cluster = new TestCluster();
+  log = [];
+});
+
+afterEach(() => cluster[Symbol.asyncDispose]());
+
+/** Runs a code block with consumers that cannot start twice. */
+async function start(replica: string, block: string, isBlocking: boolean) {
+  const process = cluster.process(replica);
+  const { leasehold } = process;
+  const createConsumer = () => {
+    const stopped = new AbortController();
+    return {
+      async start() {
+        if (!stopped.signal.aborted) log.push(`${replica} starts`);
+        if (!isBlocking) return;
+        await untilAborted(stopped.signal);
+        await pause(leasehold.clock, 500); // a handler that outlasts stop()
+        log.push(`${replica} stops`);
+      },
+      stop() {
+        if (!isBlocking) log.push(`${replica} stops`);
+        stopped.abort();
+      },
+    };
+  };
+  const globals = { leasehold, connect: () => leasehold, createConsumer, untilAborted };
+  const code = block.replaceAll(/^import .*$/gm, '');
+  const program = compileFunction(`(async () => {${code}})()`, Object.keys(globals));
+  Reflect.apply(program, undefined, Object.values(globals));
+  await cluster.advance('1m');
+  return process;
+}
 
 it.each([
-  ['README.md', 'controller'],
-  ['docs/guides/migrate.md', 'nodejs-leader-election'],
-])('the election in %s runs one consumer at a time, and reports no return', async (page, name) => {
-  await using cluster = new TestCluster();
-  const code = codeBlockWith(page, 'consumer.start()').replaceAll(/^import .*$/gm, '');
-  const log: string[] = [];
-  const start = async (replica: string) => {
-    const process = cluster.process(replica);
-    const { leasehold } = process;
-    const consumer = {
-      start: () => log.push(`${replica} starts`),
-      stop: () => log.push(`${replica} stops`),
-    };
-    const globals = { leasehold, connect: () => leasehold, consumer, untilAborted };
-    const program = compileFunction(`(async () => {${code}})()`, Object.keys(globals));
-    Reflect.apply(program, undefined, Object.values(globals));
+  ['README.md', AWAIT, 'controller'],
+  ['docs/guides/migrate.md', AWAIT, 'nodejs-leader-election'],
+  [GUIDE, AWAIT, 'orders'],
+  [GUIDE, RACE, 'orders'],
+])(
+  'the election in %s with %s runs one consumer in each term, and reports no return',
+  async (page, text, name) => {
+    const block = codeBlockWith(page, text);
+    const first = await start('a', block, text === RACE);
+    const second = await start('b', block, text === RACE);
+    expect(log.splice(0)).toEqual(['a starts']);
+    await cluster.settled(first.leasehold.election(name).resign());
+    await cluster.advance('1s');
+    expect(log.splice(0)).toEqual(['a stops', 'b starts']);
+    second.disconnect();
     await cluster.advance('1m');
-    return process;
-  };
-  const first = await start('a');
-  await start('b');
-  expect(log).toEqual(['a starts']);
-  await cluster.settled(first.leasehold.close());
-  await cluster.advance('1s');
-  expect(log).toEqual(['a starts', 'a stops', 'b starts']);
-  expect(cluster.leader(name)).toBe('b');
-  expect(first.events.map(({ type }) => type)).toEqual(['leading', 'leadership-released']);
-});
+    expect(log.splice(0)).toEqual(['b stops', 'a starts']);
+    await cluster.settled(first.leasehold.close());
+    expect(log).toEqual(['a stops']);
+    expect(
+      first.events.filter(
+        ({ type }) => type === 'leader-returned' || type === 'leader-returned-early',
+      ),
+    ).toEqual([]);
+  },
+);
+
+it.each(['a loss', 'close()'])(
+  'the warning after %s names a blocking start as a cause',
+  async (cause) => {
+    const process = await start('a', codeBlockWith(GUIDE, AWAIT), true);
+    if (cause === 'a loss') process.disconnect();
+    else void process.leasehold.close();
+    await cluster.advance('1m');
+    expect(log).toEqual(['a starts']);
+    const texts = [
+      ...process.events.filter((event) => event.type === 'work-stuck').map(TEXTS['work-stuck']),
+      ...process.events.filter((event) => event.type === 'close-waits').map(TEXTS['close-waits']),
+    ];
+    expect(texts).toEqual([
+      expect.stringContaining('resolves only after the stop, race that call'),
+    ]);
+  },
+);

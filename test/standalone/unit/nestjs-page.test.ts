@@ -5,8 +5,9 @@ import * as testing from '@nestjs/testing';
 import ts from 'typescript';
 import * as vitest from 'vitest';
 import * as leaseholdNestjs from '../../../src/adapters/nestjs/index.ts';
-import { untilAborted } from '../../../src/index.ts';
+import { Leasehold, untilAborted } from '../../../src/index.ts';
 import * as leaseholdTesting from '../../../src/testing/index.ts';
+import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 
 const { expect, it, vi } = vitest;
@@ -14,6 +15,7 @@ const { expect, it, vi } = vitest;
 const MODULES: Readonly<Record<string, unknown>> = {
   '@nestjs/common': common,
   '@nestjs/testing': testing,
+  leasehold: { Leasehold, untilAborted },
   'leasehold/nestjs': leaseholdNestjs,
   'leasehold/testing': leaseholdTesting,
   vitest,
@@ -81,4 +83,78 @@ it('the documented cleanup runs after the lock of the work has expired', async (
   await cluster.advance('11m');
   expect(await failure).toMatchObject({ code: 'EXPIRED' });
   expect(database.query).toHaveBeenCalledOnce();
+});
+
+/** Starts an application with the documented provider of that name. */
+async function startProvider(
+  cluster: leaseholdTesting.TestCluster,
+  replica: string,
+  name: string,
+  globals: Readonly<Record<string, unknown>>,
+) {
+  const process = cluster.process(replica, { exitOnStuckWork: true });
+  const imports = [leaseholdNestjs.LeaseholdModule.forClient(process.leasehold)];
+  const providers = [run(`class ${name}`, globals)[name] as common.Type];
+  await (await testing.Test.createTestingModule({ imports, providers }).compile()).init();
+  await cluster.advance('1s');
+  return process;
+}
+
+it('the documented consumer is created in each term', async () => {
+  await using cluster = new leaseholdTesting.TestCluster();
+  const log: string[] = [];
+  const createConsumer = () => {
+    log.push('create');
+    return { start: () => log.push('start'), stop: () => log.push('stop') };
+  };
+  const { leasehold } = await startProvider(cluster, 'a', 'Orders', { createConsumer });
+  void leasehold.election('orders').resign();
+  await cluster.advance('1m');
+  expect(log).toEqual(['create', 'start', 'stop', 'create', 'start']);
+});
+
+it('the documented wait ends with the term, so the application survives an outage', async () => {
+  await using cluster = new leaseholdTesting.TestCluster();
+  const held = await cluster.settled(cluster.process('b').leasehold.lock('invoices').acquire());
+  const sendInvoices = vi.fn();
+  const process = await startProvider(cluster, 'a', 'Billing', { sendInvoices });
+  process.disconnect();
+  await cluster.advance('20s');
+  process.reconnect();
+  void held.release();
+  await cluster.advance('1m');
+  expect(sendInvoices).toHaveBeenCalledOnce();
+});
+
+it('the documented flush saves with the fence at a handover, and not after a loss', async () => {
+  await using cluster = new leaseholdTesting.TestCluster();
+  const globals = { saveProgress: vi.fn(), reconcileUntil: vi.fn(untilAborted) };
+  const process = await startProvider(cluster, 'a', 'Reconciler', globals);
+  const election = process.leasehold.election('orders');
+  const fence = election.leadership?.fence;
+  void election.resign();
+  await cluster.advance('1m');
+  process.disconnect();
+  await cluster.advance('1m');
+  expect(globals.reconcileUntil).toHaveResolvedTimes(2);
+  expect(globals.saveProgress).toHaveBeenCalledExactlyOnceWith(fence);
+});
+
+it('the documented provider resigns after a failure, and another replica takes over', async () => {
+  await using cluster = new leaseholdTesting.TestCluster();
+  using logged = vi.spyOn(common.Logger, 'error').mockReturnValue();
+  const work = Promise.withResolvers();
+  await startProvider(cluster, 'a', 'Importer', { reconcileUntil: () => work.promise });
+  await startProvider(cluster, 'b', 'Importer', { reconcileUntil: untilAborted });
+  expect(cluster.leader('orders')).toBe('a');
+  work.reject(new Error('no connection'));
+  await cluster.advance('1m');
+  expect(cluster.leader('orders')).toBe('b');
+  expect(logged).toHaveBeenCalledOnce();
+});
+
+it('the guide quotes the error of a testing module without LeaseholdModule', async () => {
+  const compiled = testing.Test.createTestingModule({ providers: [Invoices] }).compile();
+  for (const part of codeBlockWith('docs/guides/nestjs.md', "Nest can't resolve").split('...'))
+    await expect(compiled).rejects.toThrow(part.trim());
 });
