@@ -79,9 +79,7 @@ export function settle(
     }
   }
 
-  // A finalizer would postpone the DELETE, which could then remove the record of a later holder.
-  const isKept = record.resized !== undefined || record.hasFinalizers;
-  if (holders.length === 0 && waiting === 0 && !blocked && !isKept) {
+  if (holders.length === 0 && waiting === 0 && !blocked && !isKeptWhenEmpty(record)) {
     return { action: 'delete' };
   }
   if (Object.keys(annotations).length === 0) return { action: 'none' };
@@ -110,6 +108,11 @@ export function settle(
     granted,
     dropped,
   };
+}
+
+export function isKeptWhenEmpty(record: Pick<LockRecord, 'resized' | 'hasFinalizers'>): boolean {
+  // A finalizer would postpone the DELETE, which could then remove the record of a later holder.
+  return record.resized !== undefined || record.hasFinalizers === true;
 }
 
 /** Returns the entries that still wait after the update. */

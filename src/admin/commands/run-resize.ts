@@ -186,7 +186,10 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
     );
   }
   if (permits === stated) {
-    texts.push('After this change, the Lease is deleted as soon as it has no holders or waiters.');
+    if (!record?.hasFinalizers)
+      texts.push(
+        'After this change, the Lease is deleted as soon as it has no holders or waiters.',
+      );
   } else {
     texts.push(
       'The Lease stores the new limit, so it is kept until you undo the resize, even without holders or waiters.',

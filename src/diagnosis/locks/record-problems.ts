@@ -1,3 +1,4 @@
+import { isKeptWhenEmpty } from '../../protocol/settle.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { processName, stopProcess } from '../remedies.ts';
 import { releaseCommand, removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
@@ -91,7 +92,7 @@ export function leftBehind(lock: ObservedLock, now: number): LockProblem | undef
   const isEmpty = [holders, queue, unreadableHolders, unreadableQueue].every(
     ({ length }) => length === 0,
   );
-  const isKept = lock.resized !== undefined || lock.hasFinalizers;
+  const isKept = isKeptWhenEmpty(lock);
   if (!isEmpty || isKept || lock.beyondQueue > 0 || now - movedAt <= REACTION_MS) return undefined;
   const account = `system:serviceaccount:${namespace}:NAME`;
   return {

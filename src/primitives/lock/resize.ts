@@ -13,7 +13,7 @@ import {
 } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
-import { lockSpec } from '../../protocol/settle.ts';
+import { lockSpec, settle } from '../../protocol/settle.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
@@ -37,8 +37,8 @@ export type ResizeResult =
       readonly lease: Lease;
       readonly created: boolean;
       /**
-       * Whether the Lease was deleted. That happens when a resize is undone and the semaphore has no holders or
-       * waiters.
+       * Whether the Lease was deleted. That happens when a resize is undone and the semaphore has no holders,
+       * waiters or finalizers.
        */
       readonly deleted: boolean;
       /** False if the response was lost. The semaphore has the requested limit, but another client may have set it. */
@@ -182,13 +182,13 @@ function write(
   return api.replace(annotated(record.lease, permits), limits);
 }
 
-/** Whether the semaphore's Lease can be deleted: it has no holders or waiters, and no resize to store. */
+/** Whether only the resize that is being undone has kept the Lease. */
 function shouldDelete(
   record: LockRecord | undefined,
   wanted: PermitsOverride | undefined,
 ): boolean {
   if (!record || wanted) return false;
-  return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;
+  return settle({ ...record, resized: undefined }, () => false).action === 'delete';
 }
 
 /** @param response - the Lease after the write; undefined if it was deleted */

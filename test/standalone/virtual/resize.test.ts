@@ -54,6 +54,18 @@ class World extends AnyWorld {
 }
 
 describe('resizing a semaphore', () => {
+  it.each([0, 3])(
+    'back from %i permits keeps an idle Lease that has a finalizer',
+    async (permits) => {
+      const { world, store, a } = new World();
+      await world.readAndResize(permits, 2);
+      store.editByHand('gpu', { finalizers: ['example.com/backup'] });
+      expect(await world.readAndResize(2)).toMatchObject({ kind: 'resized', deleted: false });
+      expect(world.annotation).toBeUndefined();
+      expect((await world.acquire(a)).valid).toBe(true);
+    },
+  );
+
   it('to a higher limit admits waiters, and costs one write', async () => {
     const { world, time, a, b, c, d } = new World();
     await world.acquire(a, 2);
