@@ -16,6 +16,9 @@ const RESULTS: Record<ProgramName, string> = {
   'timeout-0': 'a works, b misses, b works',
   extend: 'a stops, a works, a works, b works',
   'request-release': 'a works, a yields, b works',
+  rejoin: 'a works, a works, a yields, b works',
+  'extend-permit': 'a works, b works, c works',
+  downgrade: 'a works, a works, b works, c works',
 };
 
 test.each(Object.entries(RESULTS))(
@@ -27,6 +30,16 @@ test.each(Object.entries(RESULTS))(
     expect(results.sort().join(', ')).toBe(expected);
   },
 );
+
+test.each<[ProgramName, string, RegExp]>([
+  ['rejoin', 'replace', /"queue\.[^"]+":"[^"]*session=a-/],
+  ['extend-permit', 'patch', /"op":"test".*until/],
+  ['downgrade', 'replace', /session=a-[^"]*mode=shared/],
+])('the program %s sends the write that it is meant to explore', async (name, verb, body) => {
+  const { world } = await execute(PROGRAMS[name], []);
+  const sent = world.requests.filter((one) => one.process === 'a' && one.verb === verb);
+  expect(sent.map((one) => JSON.stringify(one.body))).toContainEqual(expect.stringMatching(body));
+});
 
 test('the search runs each combination of deviations once', async () => {
   const runs: string[] = [];

@@ -7,12 +7,13 @@ type Role = (caller: Caller) => Promise<unknown>;
 /** What each process does, by its name. All processes start at the same moment. */
 export type Program = Readonly<Record<string, Role>>;
 
+const PERMIT = { mode: 'permit', weight: 1, of: 2 } as const;
+
 const write: Role = (caller) => caller.use(caller.process.acquire('x'));
 
 const read: Role = (caller) => caller.use(caller.process.acquire('x', {}, { mode: 'shared' }));
 
-const takePermit: Role = (caller) =>
-  caller.use(caller.process.acquire('x', {}, { mode: 'permit', weight: 1, of: 2 }));
+const takePermit: Role = (caller) => caller.use(caller.process.acquire('x', {}, PERMIT));
 
 const tryOnce: Role = (caller) =>
   caller.use(caller.tolerate('API_UNREACHABLE', caller.process.tryAcquire('x')));
@@ -44,6 +45,23 @@ const extendAndHang: Role = async (caller) => {
   if (held.valid) held.extend?.(1_000);
   await caller.work([held], 500);
   await caller.work([held], 1_000);
+  await held.release();
+};
+
+/** Publishes its limit while another process holds a permit too, which takes a patch of its entry. */
+const extendPermit: Role = async (caller) => {
+  const held = await caller.process.acquire('x', { atMost: 1_100 }, PERMIT);
+  if (held.valid) held.extend?.(5_000);
+  await caller.work([held], 1_200);
+  await held.release();
+};
+
+const keepPermit: Role = (caller) => caller.use(caller.process.acquire('x', {}, PERMIT), 1_500);
+
+const writeThenRead: Role = async (caller) => {
+  const held = await caller.process.acquire('x');
+  await caller.work([held]);
+  await caller.use(caller.tolerate('LOST', caller.process.downgrade('x', held)));
   await held.release();
 };
 
@@ -85,6 +103,10 @@ export const PROGRAMS = {
   'timeout-0': { a: writeWithin(0), b: inTurn(writeWithin(0), write) },
   extend: { a: extendAndHang, b: write },
   'request-release': { a: holdUntilRequested, b: inTurn(wait(10), requestRelease, write) },
+  // A holder that was asked to release does not pass the lock to the next caller of its process, which must queue.
+  rejoin: { a: together(holdUntilRequested, write), b: inTurn(wait(10), requestRelease, write) },
+  'extend-permit': { a: extendPermit, b: keepPermit, c: inTurn(wait(50), keepPermit) },
+  downgrade: { a: writeThenRead, b: read, c: inTurn(wait(10), write) },
 } satisfies Record<string, Program>;
 
 export type ProgramName = keyof typeof PROGRAMS;
