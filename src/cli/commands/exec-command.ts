@@ -37,7 +37,8 @@ const CLOSE_AFTER_LOSS_MS = 2_000;
 const MANUAL = `
 Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
-came. A name can be any text of up to 1,024 characters.
+came (exceptions: docs/reference/locks.md#order).
+A name can be any text of up to 1,024 characters.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems

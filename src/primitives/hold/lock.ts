@@ -12,7 +12,7 @@ import { tryHold, untilHeld } from './until-held.ts';
 
 /**
  * A lock between processes, granted in the order of arrival. If the holder dies, the next waiter gets it after a TTL.
- * Create it with {@link Leasehold.lock}.
+ * Create it with {@link Leasehold.lock}. For exceptions to the order, see `docs/reference/locks.md`.
  */
 export class Lock {
   readonly name: string;

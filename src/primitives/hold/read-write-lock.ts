@@ -7,8 +7,11 @@ import type { Lock } from './lock.ts';
  * A lock that one process can hold for writing, or many at the same time for reading. Create it with
  * {@link Leasehold.readWriteLock}.
  *
- * Processes get it in the order of arrival, so writers do not starve. A reader cannot become a writer: acquiring
- * `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring `read` inside `write.run()`.
+ * Processes get it in the order of arrival, so writers do not starve. For exceptions to the order, see
+ * `docs/reference/locks.md`.
+ *
+ * A reader cannot become a writer: acquiring `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring
+ * `read` inside `write.run()`.
  */
 export class ReadWriteLock {
   readonly name: string;

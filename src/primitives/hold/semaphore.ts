@@ -10,7 +10,8 @@ import { tryHold, untilHeld } from './until-held.ts';
 
 /**
  * A number of permits that all processes share. They are granted in the order of arrival: small requests do not
- * overtake a large one. Create it with {@link Leasehold.semaphore}.
+ * overtake a large one. Create it with {@link Leasehold.semaphore}. For exceptions to the order, see
+ * `docs/reference/locks.md`.
  */
 export class Semaphore {
   readonly name: string;
