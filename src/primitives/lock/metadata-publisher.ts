@@ -1,4 +1,6 @@
 import { withUntil } from '../../protocol/metadata.ts';
+import { recordIn, type LockRecord } from '../../protocol/record.ts';
+import { settle } from '../../protocol/settle.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import type { Hold } from '../hold/held.ts';
 import type { Attempt, LockTarget } from './context.ts';
@@ -6,6 +8,17 @@ import { updateMetadata } from './own-entry.ts';
 
 /** The delay before changed metadata is written. Nothing is written if the caller releases the lock sooner. */
 const DELAY_MS = 1_000;
+/** The patches of this many holders leave enough gaps for a compare-and-swap by chance. */
+const FEW_HOLDERS = 10;
+/**
+ * More holders each have a slot at the start of a cycle of the wall clock. The rest of the cycle is a gap for writers
+ * that no holder can see, such as a try. Two cycles and a request stay within the documented lag of two seconds.
+ */
+const CYCLE = { lengthMs: 900, slotsMs: 500 };
+/** The average delay per holder while a grant is due, because skewed clocks or a slow API server can close the gap. */
+const YIELD_PER_HOLDER_MS = 100;
+/** A holder skips no slot this close to its published limit, so that the hold never looks overdue. */
+const MIN_PUBLISHED_LEFT_MS = 3_000;
 
 /**
  * Keeps the metadata of a holder entry up to date. It changes when the lock passes between callers in one process, and
@@ -16,6 +29,9 @@ export class MetadataPublisher {
   readonly #attempt: Attempt;
   #data: string | undefined;
   #update: { readonly hold: Hold; readonly cancellation: AbortController } | undefined;
+  /** The expiry in the last write for each hold, in Unix time. */
+  #written: WeakMap<Hold, number> | undefined;
+  #slotMs: number | undefined;
 
   constructor(target: LockTarget, attempt: Attempt) {
     this.#target = target;
@@ -34,7 +50,9 @@ export class MetadataPublisher {
     if (this.#attempt.state !== 'current') return;
     const cancellation = new AbortController();
     this.#update = { hold, cancellation };
-    void inBackground(this.#target.context.deps.clock, () => this.#write(cancellation.signal));
+    void inBackground(this.#target.context.deps.clock, () =>
+      this.#write(hold, cancellation.signal),
+    );
   }
 
   stop(): void {
@@ -42,15 +60,61 @@ export class MetadataPublisher {
     this.#update = undefined;
   }
 
-  async #write(signal: AbortSignal): Promise<void> {
+  async #write(hold: Hold, signal: AbortSignal): Promise<void> {
     for (;;) {
-      await pause(this.#target.context.deps.clock, DELAY_MS, signal);
+      await this.#delay(hold, signal);
       let data = this.#data;
-      const latest = (): string | undefined => (data = this.#data);
+      let expiry = hold.publishedExpiry;
+      const latest = (): string | undefined => {
+        expiry = hold.publishedExpiry;
+        return (data = this.#data);
+      };
       if (!signal.aborted) await updateMetadata(this.#target, this.#attempt.id, latest, signal);
       if (signal.aborted) return;
+      if (expiry !== undefined) (this.#written ??= new WeakMap()).set(hold, expiry);
       if (data === this.#data) break;
     }
     this.#update = undefined;
+  }
+
+  #delay(hold: Hold, signal: AbortSignal): Promise<unknown> {
+    const written = this.#written?.get(hold);
+    return written !== undefined && this.#holders > FEW_HOLDERS
+      ? this.#untilSlot(hold, written, signal)
+      : pause(this.#target.context.deps.clock, DELAY_MS, signal);
+  }
+
+  /** The patches of `extend()` never lose a conflict, so a steady stream of them would starve every compare-and-swap. */
+  async #untilSlot(hold: Hold, writtenExpiry: number, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#target.context.deps;
+    const slotMs = (this.#slotMs ??= Math.floor(random() * CYCLE.slotsMs));
+    const yieldMs = this.#holders * YIELD_PER_HOLDER_MS * (0.5 + random());
+    const since = clock.now();
+    const maySkip = (): boolean => {
+      const isGrowing = (hold.publishedExpiry ?? 0) > writtenExpiry;
+      if (!isGrowing || writtenExpiry - clock.wall() < MIN_PUBLISHED_LEFT_MS) return false;
+      const waitedMs = clock.now() - since;
+      // Using every other slot keeps the patches as far apart as they would be without the gap.
+      return waitedMs <= CYCLE.lengthMs || (waitedMs < yieldMs && this.#isGrantDue);
+    };
+    do {
+      const sinceSlotMs = Math.floor(clock.wall() - slotMs) % CYCLE.lengthMs;
+      await pause(clock, CYCLE.lengthMs - sinceSlotMs, signal);
+    } while (!signal.aborted && maySkip());
+  }
+
+  get #isGrantDue(): boolean {
+    const { view, context } = this.#target;
+    const record = view.synced ? this.#record : undefined;
+    const settlement = record && settle(record, context.deaths.isDead);
+    return settlement?.action === 'write' && settlement.granted.length > 0;
+  }
+
+  get #holders(): number {
+    return this.#record?.holders.length ?? 0;
+  }
+
+  get #record(): LockRecord | undefined {
+    return recordIn(this.#target.view.state()?.lease);
   }
 }
