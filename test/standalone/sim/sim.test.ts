@@ -17,6 +17,8 @@ const SCENARIOS = [
   'shared',
   'rests',
   'rollouts',
+  'extending',
+  'stalled',
 ];
 
 // Runs one seed of each scenario. `replay.test.ts` and `npm run sim` run more seeds.

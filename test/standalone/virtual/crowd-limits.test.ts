@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import { pause } from '../../../src/util/clock.ts';
+import type { VirtualProcess } from '../sim/world/process.ts';
 import { CrowdedWorld } from './world/crowded.ts';
 import { on, outcomeOf } from './world/helpers.ts';
 
@@ -66,3 +68,28 @@ it('a waiter in a crowd keeps the watch by which a holder in its process notices
   await time.advance(15);
   expect(held.valid).toBe(false);
 });
+
+it(
+  'detects a deadlock of a waiter in a crowd whose other callers keep timing out',
+  { tags: 'long' },
+  async () => {
+    const world = new CrowdedWorld();
+    const { time, a, b } = world;
+    const [x, y] = await time.settled(Promise.all([a.acquire('x'), b.acquire('y')]));
+    for (const process of world.spawn(5)) void process.acquire('x');
+    await time.advance(1_000);
+    const keepTrying = async (process: VirtualProcess): Promise<never> => {
+      for (;;) {
+        await outcomeOf(process.acquire('x', { timeout: 3_000 }));
+        await pause(process.host, 10_000 * world.random());
+      }
+    };
+    for (const process of world.spawn(40)) void keepTrying(process);
+    await time.advance(40);
+    const waits = [
+      a.acquire('y', { detectDeadlock: { holding: [x] } }),
+      b.acquire('x', { detectDeadlock: { holding: [y] } }),
+    ];
+    expect(await time.settled(outcomeOf(Promise.race(waits)), 30_000)).toBe('DEADLOCK');
+  },
+);

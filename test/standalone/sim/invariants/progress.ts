@@ -1,3 +1,7 @@
+import { MAX_WAITERS } from '../../../../src/primitives/lock/full-queue.ts';
+import type { LockRecord } from '../../../../src/protocol/record.ts';
+import { settle } from '../../../../src/protocol/settle.ts';
+import { Observation } from '../../../../src/util/observation.ts';
 import { Violation } from './violation.ts';
 
 /** The bounds that apply once the faults have ended, in ms. `docs/protocol/progress.md` states them. */
@@ -13,6 +17,10 @@ export interface ProgressBounds {
   readonly joinMs?: number;
   /** How many entries one process can have ahead of a waiter. By default two: as the holder, and in the queue. */
   readonly entriesAhead?: number;
+  /** How long the first waiter may stay in the queue although the lock has room for it, also beside other holders. */
+  readonly grantMs?: number;
+  /** How long a waiter may be missing from a queue with room, while the holders stay the same. */
+  readonly unlistedMs?: number;
 }
 
 interface Wait {
@@ -38,17 +46,24 @@ interface Awaited {
   /** When each process last got its turn. */
   readonly servedAt: Map<string, number>;
   idleSince: number | undefined;
+  readonly holders: Observation;
+  readonly dueGrant: Observation;
 }
 
 /** Checks liveness: an awaited lock or election does not stay idle, and no waiter starves. */
 export class LivenessChecker {
   readonly #isRelied: (name: string) => boolean;
+  readonly #recordOf: (name: string) => LockRecord | undefined;
   readonly #awaited = new Map<string, Awaited>();
   #checkedAt = 0;
 
   /** @param isRelied - whether any process believes that it holds the lock */
-  constructor(isRelied: (name: string) => boolean) {
+  constructor(
+    isRelied: (name: string) => boolean,
+    recordOf: (name: string) => LockRecord | undefined = () => undefined,
+  ) {
     this.#isRelied = isRelied;
+    this.#recordOf = recordOf;
   }
 
   /**
@@ -62,6 +77,8 @@ export class LivenessChecker {
       grants: [],
       servedAt: new Map(),
       idleSince: undefined,
+      holders: new Observation(),
+      dueGrant: new Observation(),
     };
     this.#awaited.set(name, awaited);
     const wait = { isLive, process, from: -Infinity, stalledMs: 0 };
@@ -113,8 +130,49 @@ export class LivenessChecker {
         }
         if (now > wait.from + joinMs) checkNotStarved(name, wait, awaited, bounds);
       }
+      if (bounds.grantMs !== undefined)
+        this.#checkGranted(name, awaited, now, since, bounds.grantMs);
+      if (bounds.unlistedMs !== undefined) this.#checkListed(name, awaited, now, bounds.unlistedMs);
     }
     this.#checkedAt = now;
+  }
+
+  #checkGranted(
+    name: string,
+    { dueGrant }: Awaited,
+    now: number,
+    since: number,
+    maxMs: number,
+  ): void {
+    const record = this.#recordOf(name);
+    const settlement = record && settle(record, () => false);
+    const due = settlement?.action === 'write' ? settlement.granted[0] : undefined;
+    const dueMs = now - Math.max(since, dueGrant.observe(due?.id ?? '', now));
+    if (due && dueMs > maxMs)
+      throw new Violation(
+        'stuck',
+        `${name}: has had room for ${due.session} for ${dueMs.toFixed(0)} ms`,
+      );
+  }
+
+  /** Deadlock detection and the diagnosis see only the waiters in the record. */
+  #checkListed(name: string, { holders, waits }: Awaited, now: number, maxMs: number): void {
+    const record = this.#recordOf(name);
+    if (!record) return;
+    const isFull = record.queue.length >= MAX_WAITERS;
+    const heldSince = holders.observe([isFull, ...record.holders.map(({ id }) => id)].join(), now);
+    if (isFull) return;
+    const entries = [...record.holders, ...record.queue];
+    for (const wait of waits) {
+      const { process, from } = wait;
+      if (process === undefined || !wait.isLive() || now - Math.max(from, heldSince) <= maxMs)
+        continue;
+      if (!entries.some(({ session }) => session.startsWith(`${process}-`)))
+        throw new Violation(
+          'starved',
+          `${name}: ${process} stays outside the queue of a stalled lock`,
+        );
+    }
   }
 }
 

@@ -6,6 +6,7 @@ import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
 import { busy, DEFAULT_SCENARIOS, failovers, finalizers, limits, rests } from './defaults.ts';
 import { outages } from './outages.ts';
+import { extending, stalled } from './patch-streams.ts';
 import { crowd, deaths, fullQueue } from './queues.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
@@ -18,6 +19,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   crowd,
   deaths,
   doubt,
+  extending,
   failovers,
   finalizers,
   fullQueue,
@@ -30,6 +32,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   rollouts,
   shards,
   shared,
+  stalled,
 ];
 
 /** Returns the scenario with this name. If `name` is undefined, the seed selects the scenario. */

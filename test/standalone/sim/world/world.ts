@@ -7,7 +7,7 @@ import { FencedResource } from '../invariants/fenced-resource.ts';
 import { HotLoopDetector } from '../invariants/futile-requests.ts';
 import { LivenessChecker } from '../invariants/progress.ts';
 import { MarginChecker } from '../invariants/margins.ts';
-import { checkWrite, type Write } from '../invariants/records.ts';
+import { checkWrite, recordOf, type Write } from '../invariants/records.ts';
 import { Violation } from '../invariants/violation.ts';
 import { Connections } from './connections.ts';
 import { ControlPlane } from './control-plane.ts';
@@ -65,7 +65,10 @@ export class World {
   readonly registry = new Registry(this.time);
   readonly invariants = new GrantChecker();
   readonly margins = new MarginChecker(this.invariants);
-  readonly progress = new LivenessChecker((name) => this.invariants.isRelied(name));
+  readonly progress = new LivenessChecker(
+    (name) => this.invariants.isRelied(name),
+    (name) => recordOf(this.store.peek(name)),
+  );
   readonly #futile = new HotLoopDetector();
   readonly #resources = new Map<string, FencedResource>();
   /** Injected faults and other actions, for the timeline. */

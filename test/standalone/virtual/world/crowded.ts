@@ -59,14 +59,15 @@ export class CrowdedWorld extends World {
   }
 
   /**
-   * Lets `a` hold the lock, and replaces five waiters by new sessions in every round trip. The entries need no
-   * processes, because clients never remove those of a newer version.
+   * Lets `a` hold the lock, and replaces five waiters by new sessions in every round trip, as if they were served.
+   * The entries need no processes, because clients never remove those of a newer version.
    */
   async endlessArrivals({ areAhead, mode = 'exclusive' }: { areAhead: boolean; mode?: string }) {
     this.load = undefined;
     this.latency = () => 10;
     const held = await this.time.settled(this.a.acquire('x'));
     let annotations: Record<string, string> = {};
+    let handovers = 0;
     const replace = (count: number): void => {
       const removed = Object.fromEntries(Object.keys(annotations).map((key) => [key, null]));
       const { revision } = this.store;
@@ -78,7 +79,11 @@ export class CrowdedWorld extends World {
       annotations = Object.fromEntries(
         ids.map((id) => [QUEUE_PREFIX + id, `v=2 session=s${id} uid=u ${fields}`]),
       );
-      this.store.editByHand('x', { annotations: { ...removed, ...annotations } });
+      this.store.editByHand(
+        'x',
+        { annotations: { ...removed, ...annotations } },
+        { leaseTransitions: (handovers += 1) },
+      );
     };
     let cancel = (): void => undefined;
     const arrive = (): void => {
