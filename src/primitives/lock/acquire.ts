@@ -1,6 +1,6 @@
 import { abortedError, Acquisition, createInTurn, type FirstCaller } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import type { Rejoined } from './rejoin.ts';
+import type { Rejoined } from './join/rejoin.ts';
 import { release } from './release.ts';
 
 interface AcquireOptions {

@@ -14,7 +14,7 @@ import type { Held, Hold } from '../hold/held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LongWaitTimer } from '../hold/long-wait-timer.ts';
 import { PendingTries, type LocalUse } from './pending-tries.ts';
-import { Rejoin, type Rejoined } from './rejoin.ts';
+import { Rejoin, type Rejoined } from './join/rejoin.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
 import { SHARING, type Sharing } from './sharing.ts';
 import { tryOnce } from './try-once.ts';

@@ -10,7 +10,7 @@ import type { Hold } from '../hold/held.ts';
 import { MetadataPublisher } from './metadata-publisher.ts';
 import { downgrade } from './own-entry.ts';
 import { ProcessHold, type LossReport } from '../hold/process-hold.ts';
-import type { Rejoin } from './rejoin.ts';
+import type { Rejoin } from './join/rejoin.ts';
 import { release } from './release.ts';
 
 /**

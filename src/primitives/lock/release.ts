@@ -12,7 +12,7 @@ import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { MAX_REJECTIONS, planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import type { Rejoin } from './rejoin.ts';
+import type { Rejoin } from './join/rejoin.ts';
 import { handOver, hasEntry, removeEntries, writeSettlement } from './writes.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_WAITERS } from '../../../src/primitives/lock/full-queue.ts';
+import { MAX_WAITERS } from '../../../src/primitives/lock/join/full-queue.ts';
 import { HOLDER_PREFIX, parseRecord, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 import { FAILS, FORBIDDEN, must, on } from './world/helpers.ts';
 import { locked } from './world/locked.ts';

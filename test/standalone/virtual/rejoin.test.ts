@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/hold/held.ts';
-import { MAX_WAITERS } from '../../../src/primitives/lock/full-queue.ts';
+import { MAX_WAITERS } from '../../../src/primitives/lock/join/full-queue.ts';
 import { parseRecord, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 import { FAULTS, deleteSessions, guardDenial, must, on, outcomeOf } from './world/helpers.ts';
 import { locked } from './world/locked.ts';

@@ -1,4 +1,4 @@
-import { MAX_WAITERS } from '../../../../src/primitives/lock/full-queue.ts';
+import { MAX_WAITERS } from '../../../../src/primitives/lock/join/full-queue.ts';
 import type { LockRecord } from '../../../../src/protocol/record.ts';
 import { settle } from '../../../../src/protocol/settle.ts';
 import { Observation } from '../../../../src/util/observation.ts';

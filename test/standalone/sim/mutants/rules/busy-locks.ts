@@ -9,7 +9,7 @@ export const busyLocks: Rules = {
   'rejoin-by-patch': {
     rule: 'That write is a PUT',
     without: 'The process overtakes those that join while its release is in flight.',
-    file: 'src/primitives/lock/rejoin.ts',
+    file: 'src/primitives/lock/join/rejoin.ts',
     find: 'await writeSettlement(target',
     replace: "await (await import('./writes.ts')).handOver(target",
     shownBy: REJOIN,
@@ -17,7 +17,7 @@ export const busyLocks: Rules = {
   'rejoin-at-the-front': {
     rule: '`seen` is the version that it replaces',
     without: 'The process overtakes all waiters.',
-    file: 'src/primitives/lock/rejoin.ts',
+    file: 'src/primitives/lock/join/rejoin.ts',
     find: 'record.version, position',
     replace: '0n, position',
     shownBy: REJOIN,
@@ -35,7 +35,7 @@ export const busyLocks: Rules = {
   'rejoin-blocks-release': {
     rule: 'If the combined write fails, the holder releases without the new attempt',
     without: 'A limit on queue entries also rejects the release.',
-    file: 'src/primitives/lock/rejoin.ts',
+    file: 'src/primitives/lock/join/rejoin.ts',
     find: 'this.#result ||',
     replace: '',
     shownBy: REJOIN,
@@ -43,7 +43,7 @@ export const busyLocks: Rules = {
   'rejoin-full-queue': {
     rule: 'unless the queue is full',
     without: 'A process outside a full queue finds no free slot, which an older client needs.',
-    file: 'src/primitives/lock/rejoin.ts',
+    file: 'src/primitives/lock/join/rejoin.ts',
     find: 'record.queue.length >= MAX_WAITERS',
     replace: 'false',
     shownBy: REJOIN,
@@ -155,7 +155,7 @@ export const busyLocks: Rules = {
   'newcomers-join-at-once': {
     rule: 'The first write of a newcomer is conditional',
     without: 'A crowd costs a quadratic number of tries.',
-    file: 'src/primitives/lock/join-backoff.ts',
+    file: 'src/primitives/lock/join/join-backoff.ts',
     find: "this.#target.spec.contenders !== 'few'",
     replace: 'false',
     shownBy: CROWDS,
@@ -163,7 +163,7 @@ export const busyLocks: Rules = {
   'crowd-backoff-never-ends': {
     rule: 'sends the patch, whatever that costs',
     without: 'A waiter starves for as long as others arrive.',
-    file: 'src/primitives/lock/join-backoff.ts',
+    file: 'src/primitives/lock/join/join-backoff.ts',
     find: 'if (crowd.isOver) this.#open();',
     replace: '',
     shownBy: CROWDS,
@@ -171,7 +171,7 @@ export const busyLocks: Rules = {
   'writer-backs-off-for-readers': {
     rule: 'Readers are no arrivals for a writer',
     without: 'Readers keep overtaking a writer.',
-    file: 'src/primitives/lock/record-activity.ts',
+    file: 'src/primitives/lock/join/record-activity.ts',
     find: '.filter(({ mode }) => mode === this.#mode)',
     replace: '',
     shownBy: CROWDS,
@@ -179,7 +179,7 @@ export const busyLocks: Rules = {
   'no-gap-in-arrivals': {
     rule: 'also waits for a gap of up to three round trips between arrivals',
     without: 'Patches pile up if the calls of a crowd are slightly apart.',
-    file: 'src/primitives/lock/join-backoff.ts',
+    file: 'src/primitives/lock/join/join-backoff.ts',
     find: 'ARRIVAL_GAP_ROUND_TRIPS = 3',
     replace: 'ARRIVAL_GAP_ROUND_TRIPS = 0',
     shownBy: CROWDS,
@@ -195,7 +195,7 @@ export const busyLocks: Rules = {
   'patches-draining-queue': {
     rule: 'In a queue of 20, a conflict leads to the patch only if a session has come back',
     without: 'Hundreds patch a large record at once.',
-    file: 'src/primitives/lock/crowd-backoff.ts',
+    file: 'src/primitives/lock/join/crowd-backoff.ts',
     find: 'waiting >= LONG_QUEUE &&',
     replace: 'false &&',
     shownBy: CROWDS,
@@ -211,7 +211,7 @@ export const busyLocks: Rules = {
   'backoff-ignores-deadline': {
     rule: 'It takes a free lock at once if its `timeout` would otherwise pass',
     without: 'A call times out on a free lock.',
-    file: 'src/primitives/lock/join-backoff.ts',
+    file: 'src/primitives/lock/join/join-backoff.ts',
     find: 'this.#dueAt() ?? Infinity',
     replace: 'Infinity',
     shownBy: CROWDS,

@@ -36,7 +36,7 @@ export const progress: Rules = {
   'full-queue-starves': {
     rule: 'No waiter starves',
     without: 'The lock is always busy, but some processes never get it.',
-    file: 'src/primitives/lock/full-queue.ts',
+    file: 'src/primitives/lock/join/full-queue.ts',
     find: 'const REJOIN_DELAY_MS = 15_000;',
     replace: 'const REJOIN_DELAY_MS = 1e9;',
     shownBy: breaks('starved', 'full-queue'),

@@ -1,12 +1,12 @@
-import type { RequestLimits } from '../../kube/lease/lease-api.ts';
-import type { Outcome } from '../../kube/outcome.ts';
-import type { LockRecord } from '../../protocol/record.ts';
-import { remainingQueue, type RecordUpdate } from '../../protocol/settle.ts';
-import type { Session } from '../../session/session.ts';
-import type { Attempt, LockTarget } from './context.ts';
+import type { RequestLimits } from '../../../kube/lease/lease-api.ts';
+import type { Outcome } from '../../../kube/outcome.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
+import { remainingQueue, type RecordUpdate } from '../../../protocol/settle.ts';
+import type { Session } from '../../../session/session.ts';
+import type { Attempt, LockTarget } from '../context.ts';
 import { isAtPrincipalLimit, MAX_WAITERS } from './full-queue.ts';
-import { hasConflictingSpec } from './spec-conflict.ts';
-import { markIfInDoubt, queueAnnotation, writeSettlement } from './writes.ts';
+import { hasConflictingSpec } from '../spec-conflict.ts';
+import { markIfInDoubt, queueAnnotation, writeSettlement } from '../writes.ts';
 
 /** An attempt that a release has added to the queue, or has tried to add. */
 export interface Rejoined {

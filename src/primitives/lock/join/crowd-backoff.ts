@@ -1,5 +1,5 @@
-import { contentionWindowMs } from '../../util/contention.ts';
-import type { Deps } from '../../util/deps.ts';
+import { contentionWindowMs } from '../../../util/contention.ts';
+import type { Deps } from '../../../util/deps.ts';
 import type { RecordActivity } from './record-activity.ts';
 
 /** How long a waiter that backs off may leave a free lock idle. See docs/protocol/progress.md. */

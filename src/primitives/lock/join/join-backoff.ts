@@ -1,7 +1,7 @@
-import type { LeaseView } from '../../kube/lease/lease-view.ts';
-import type { LockRecord } from '../../protocol/record.ts';
-import { contentionWindowMs } from '../../util/contention.ts';
-import type { LockTarget } from './context.ts';
+import type { LeaseView } from '../../../kube/lease/lease-view.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
+import { contentionWindowMs } from '../../../util/contention.ts';
+import type { LockTarget } from '../context.ts';
 import {
   CrowdBackoff,
   LONG_QUEUE,
@@ -78,12 +78,18 @@ export class JoinBackoff {
   #createConflicts = 0;
   #arrivalAt = -Infinity;
   #conflictAt = -Infinity;
+  #writeAt = -Infinity;
 
   /** @param dueAt - returns the deadline of the first caller, who may change during the wait */
   constructor(target: LockTarget, dueAt: () => number | undefined) {
     this.#dueAt = dueAt;
     this.#target = target;
     if (!warmViews.has(target.view)) this.#restart();
+  }
+
+  /** How long to wait before the next write, as `advance()` has scheduled it. */
+  get delayMs(): number {
+    return Math.max(0, Math.ceil(this.#writeAt - this.#now));
   }
 
   get isConditional(): boolean {
@@ -119,7 +125,7 @@ export class JoinBackoff {
     return this.isCrowded && position < SHORT_QUEUE;
   }
 
-  /** Call it with each state of the lock before `delayMs()`. Returns whether the state shows an arrival. */
+  /** Call it with each state of the lock before `advance()`. Returns whether the state shows an arrival. */
   observe(record: LockRecord | undefined): boolean {
     this.#record = record;
     const hasArrival = 'activity' in this.#state && this.#state.activity.observe(record);
@@ -128,19 +134,20 @@ export class JoinBackoff {
   }
 
   /**
-   * Returns how long to wait before the next write, in milliseconds.
+   * Makes the transitions that are due, and schedules the next write.
    *
    * @param position - the number of waiters ahead
    * @param isFree - whether the write would get the lock
    */
-  delayMs(position: number, isFree: boolean): number {
+  advance(position: number, isFree: boolean): void {
     const state = this.#state;
-    const dueAt = state.kind === 'probing' ? this.#probe(state, isFree) : this.#check(position);
-    const delayMs = Math.max(0, Math.ceil(dueAt - this.#now));
-    if (delayMs === 0 || !isFree || !this.#isTooLate(dueAt)) return delayMs;
+    if (state.kind === 'probing') this.#probe(state, isFree);
+    else if (state.kind === 'crowded') this.#check(state.crowd, position);
+    else this.#writeAt = -Infinity;
+    if (!isFree || !this.#isTooLate(this.#writeAt) || this.delayMs === 0) return;
     // A CREATE causes no retries, so the backoff can continue if it conflicts.
     if (this.#record) this.#open();
-    return 0;
+    this.#writeAt = -Infinity;
   }
 
   /** All processes that have lost the race for a free lock now want to join, also those that have had it before. */
@@ -212,13 +219,14 @@ export class JoinBackoff {
     };
   }
 
-  #probe({ activity, since, fraction, earlierArrivals }: Probing, isFree: boolean): number {
+  #probe({ activity, since, fraction, earlierArrivals }: Probing, isFree: boolean): void {
     const { arrivals } = activity;
     const waiting = this.#record?.queue.length ?? 0;
     if (arrivals >= (waiting >= LONG_QUEUE ? CROWD_ARRIVALS.inLongQueue : CROWD_ARRIVALS.always)) {
       const crowd = new CrowdBackoff(this.#target.context.deps, activity, this.#roundTripMs);
       this.#state = { kind: 'crowded', activity, crowd };
-      return crowd.checkAt;
+      this.#writeAt = crowd.checkAt;
+      return;
     }
     // Entering takes one write, and joining takes two. So a waiter that has met others tries to enter once more.
     const mayEnter = this.#target.spec.mode !== 'exclusive' && earlierArrivals === undefined;
@@ -235,7 +243,7 @@ export class JoinBackoff {
     if (dueAt <= this.#now && !entersAgain) this.#open();
     const quietSince = Math.max(this.#arrivalAt, this.#conflictAt);
     const idleMs = this.#record ? MAX_IDLE_MS : MAX_MISSING_MS;
-    return isFree ? Math.min(dueAt, quietSince + fraction * idleMs) : dueAt;
+    this.#writeAt = isFree ? Math.min(dueAt, quietSince + fraction * idleMs) : dueAt;
   }
 
   #arrivalGapMs({ arrivals, changes, entries, hasRejoins }: RecordActivity, since: number): number {
@@ -257,12 +265,10 @@ export class JoinBackoff {
     return Math.min(MAX_BACKOFF_MS, Math.max(roundTripMs, this.#createMs) + extensionMs);
   }
 
-  #check(position: number): number {
-    const crowd = this.#crowd;
-    if (!crowd) return -Infinity;
+  #check(crowd: CrowdBackoff, position: number): void {
     crowd.check(position);
     if (crowd.isOver) this.#open();
-    return crowd.checkAt;
+    this.#writeAt = crowd.checkAt;
   }
 
   #restart(): void {

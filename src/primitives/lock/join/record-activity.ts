@@ -1,5 +1,5 @@
-import type { Mode } from '../../protocol/mode.ts';
-import type { LockRecord } from '../../protocol/record.ts';
+import type { Mode } from '../../../protocol/mode.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
 
 /** Counts what has happened in a lock since a waiter's first conflict, from the states that the waiter sees. */
 export class RecordActivity {

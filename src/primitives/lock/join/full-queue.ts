@@ -1,6 +1,6 @@
-import type { Entry } from '../../protocol/entry.ts';
-import type { LockRecord } from '../../protocol/record.ts';
-import type { LockTarget } from './context.ts';
+import type { Entry } from '../../../protocol/entry.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
+import type { LockTarget } from '../context.ts';
 
 /** A process with this many waiters ahead stays out of the queue, and retries later. */
 export const MAX_WAITERS = 64;
@@ -47,19 +47,22 @@ export class FullQueue {
     this.stayOut(queue.length, { limit: 'principal' });
   }
 
+  /** Whether the waiter must stay out because the guard has rejected it for its principal's limits. */
+  get isPrincipalLimited(): boolean {
+    return this.#limitedAtVersion !== undefined;
+  }
+
   /**
-   * Whether a waiter that the guard has rejected for its principal's limits must still stay out. Until the delay ends, a
-   * free slot is not enough, because all such waiters would then send a write at every handover.
+   * Lifts that limit if the principal has room again. Until the delay ends, a free slot is not enough, because all such
+   * waiters would then send a write at every handover.
    */
-  isPrincipalLimited(record: LockRecord, principal: string | undefined): boolean {
-    if (this.#limitedAtVersion === undefined) return false;
-    if (isAtPrincipalLimit(record, principal)) return true;
+  updatePrincipalLimit(record: LockRecord, principal: string | undefined): void {
+    if (this.#limitedAtVersion === undefined || isAtPrincipalLimit(record, principal)) return;
     const isDrained =
       record.version > this.#limitedAtVersion && countOf(record.queue, principal) === 0;
-    if (this.rejoinInMs > 0 && !isDrained) return true;
+    if (this.rejoinInMs > 0 && !isDrained) return;
     this.#limitedAtVersion = undefined;
     this.#rejoinAt = 0;
-    return false;
   }
 
   stayOut(waiting: number, cause?: { limit: 'principal' }): void {
