@@ -177,7 +177,7 @@ export const busyLocks: Rules = {
     shownBy: CROWDS,
   },
   'no-gap-in-arrivals': {
-    rule: 'also waits for a gap of up to three round trips between arrivals',
+    rule: 'also waits for a gap between arrivals',
     without: 'Patches pile up if the calls of a crowd are slightly apart.',
     file: 'src/primitives/lock/join/join-backoff.ts',
     find: 'ARRIVAL_GAP_ROUND_TRIPS = 3',
@@ -185,7 +185,7 @@ export const busyLocks: Rules = {
     shownBy: CROWDS,
   },
   'probes-stale-record': {
-    rule: 'If its watch shows no change within 1 s, it reads the record first',
+    rule: 'If its watch shows no change, it reads the record first',
     without: 'A lagging watch hides the crowd.',
     file: 'src/primitives/lock/acquisition.ts',
     find: 'this.#scheduler.markStale(changes);\n    await',
@@ -193,7 +193,7 @@ export const busyLocks: Rules = {
     shownBy: CROWDS,
   },
   'patches-draining-queue': {
-    rule: 'In a queue of 20, a conflict leads to the patch only if a session has come back',
+    rule: 'In a long queue, a conflict leads to the patch only if a session has come back',
     without: 'Hundreds patch a large record at once.',
     file: 'src/primitives/lock/join/crowd-backoff.ts',
     find: 'waiting >= LONG_QUEUE &&',

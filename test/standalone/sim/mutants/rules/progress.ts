@@ -41,6 +41,22 @@ export const progress: Rules = {
     replace: 'const REJOIN_DELAY_MS = 1e9;',
     shownBy: breaks('starved', 'full-queue'),
   },
+  'extend-ignores-due-grant': {
+    rule: 'A growing limit waits while a grant is due',
+    without: 'Holders with skewed clocks keep a waiter from a free permit.',
+    file: 'src/primitives/lock/metadata-publisher.ts',
+    find: 'YIELD_PER_HOLDER_MS = 100',
+    replace: 'YIELD_PER_HOLDER_MS = 0',
+    shownBy: breaks('stuck', 'extending'),
+  },
+  'waiter-stays-outside-stuck-lock': {
+    rule: 'a waiter stays out only while the lock changes hands',
+    without: 'Deadlock detection never sees the waiter.',
+    file: 'src/primitives/lock/join/crowd-backoff.ts',
+    find: '&& this.#activity.handovers !== handovers',
+    replace: '',
+    shownBy: breaks('starved', 'stalled'),
+  },
   'circuit-never-opens': {
     rule: 'requests in 5 s, other than renewals and probes',
     without: 'The requests of a process grow with its calls during an outage.',
