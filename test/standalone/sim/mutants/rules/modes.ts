@@ -101,7 +101,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/virtual/published-limit.test.ts' },
   },
   'extend-leaves-no-gap': {
-    rule: 'Holders leave a common gap',
+    rule: 'Holders leave a common gap / a stream of them can starve a compare-and-swap',
     without: 'A try never gets a free permit.',
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: 'slotsMs: 500',
