@@ -80,6 +80,23 @@ const USES: Record<string, Use> = {
       record(`valid ${moment}`, [one.valid, all.valid]);
     }
   },
+  async 'extend by many holders'({ self, rival, record }) {
+    const options = { permits: 12 };
+    const holds = [];
+    while (holds.length < options.permits)
+      holds.push(await self.semaphore('x', options).acquire({ atMost: '1m' }));
+    for (let step = 0; step < 40; step += 1) {
+      for (const held of holds) held.extend?.('1m');
+      await sleep(250);
+    }
+    for (const held of holds) held.extend?.('1h');
+    await sleep(2_000);
+    const { holders } = await rival.semaphore('x', options).status();
+    const leftMs = holders.map(
+      ({ metadata }) => Date.parse(String(metadata?.until)) - self.clock.wall(),
+    );
+    record('published', leftMs.filter((ms) => ms > 60_000).length);
+  },
   async 'a read-write lock'({ self, rival, record }) {
     const lock = self.readWriteLock('x');
     const writing = await lock.write.acquire();
