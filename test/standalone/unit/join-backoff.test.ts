@@ -34,7 +34,7 @@ class Newcomer {
     const deps = { clock: { now: () => this.now }, random: () => random };
     this.#mode = spec.mode;
     this.backoff = new JoinBackoff(
-      { context: { deps }, spec, view: {} } as LockTarget,
+      { context: { deps }, spec, view: {} } as unknown as LockTarget,
       () => undefined,
     );
     if (createMs !== undefined) this.backoff.onCreateConflict(createMs);
