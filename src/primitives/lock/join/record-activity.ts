@@ -1,5 +1,5 @@
-import type { Mode } from '../../protocol/mode.ts';
-import type { LockRecord } from '../../protocol/record.ts';
+import type { Mode } from '../../../protocol/mode.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
 
 /** Counts what has happened in a lock since a waiter's first conflict, from the states that the waiter sees. */
 export class RecordActivity {
@@ -26,6 +26,11 @@ export class RecordActivity {
   /** The entries that came or went, or the handovers if those were more: a poll misses most entries of a fast lock. */
   get changes(): number {
     return this.#changes;
+  }
+
+  /** The record's count of grants. It starts again in a new record. */
+  get handovers(): number {
+    return this.#handovers;
   }
 
   get entries(): number {
