@@ -15,10 +15,8 @@ const FEW_HOLDERS = 10;
  * that no holder can see, such as a try. Two cycles and a request stay within the documented lag of two seconds.
  */
 const CYCLE = { lengthMs: 900, slotsMs: 500 };
-/** The average delay per holder while a grant is due or writes are slow. Unlike the gap, it needs no common clock. */
+/** The average delay per holder while a grant is due, because skewed clocks or a slow API server can close the gap. */
 const YIELD_PER_HOLDER_MS = 100;
-/** A write that outlasts the gap suggests that patches pile up in the API server, where they starve even a join. */
-const SLOW_WRITE_MS = CYCLE.lengthMs - CYCLE.slotsMs;
 /** A holder skips no slot this close to its published limit, so that the hold never looks overdue. */
 const MIN_PUBLISHED_LEFT_MS = 3_000;
 
@@ -34,7 +32,6 @@ export class MetadataPublisher {
   /** The expiry in the last write for each hold, in Unix time. */
   #written: WeakMap<Hold, number> | undefined;
   #slotMs: number | undefined;
-  #wasWriteSlow = false;
 
   constructor(target: LockTarget, attempt: Attempt) {
     this.#target = target;
@@ -64,7 +61,6 @@ export class MetadataPublisher {
   }
 
   async #write(hold: Hold, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#target.context.deps;
     for (;;) {
       await this.#delay(hold, signal);
       let data = this.#data;
@@ -73,10 +69,8 @@ export class MetadataPublisher {
         expiry = hold.publishedExpiry;
         return (data = this.#data);
       };
-      const sentAt = clock.now();
       if (!signal.aborted) await updateMetadata(this.#target, this.#attempt.id, latest, signal);
       if (signal.aborted) return;
-      this.#wasWriteSlow = clock.now() - sentAt > SLOW_WRITE_MS;
       if (expiry !== undefined) (this.#written ??= new WeakMap()).set(hold, expiry);
       if (data === this.#data) break;
     }
@@ -101,8 +95,7 @@ export class MetadataPublisher {
       if (!isGrowing || writtenExpiry - clock.wall() < MIN_PUBLISHED_LEFT_MS) return false;
       const waitedMs = clock.now() - since;
       // Using every other slot keeps the patches as far apart as they would be without the gap.
-      if (waitedMs <= CYCLE.lengthMs) return true;
-      return waitedMs < yieldMs && (this.#wasWriteSlow || this.#isGrantDue);
+      return waitedMs <= CYCLE.lengthMs || (waitedMs < yieldMs && this.#isGrantDue);
     };
     do {
       const sinceSlotMs = Math.floor(clock.wall() - slotMs) % CYCLE.lengthMs;

@@ -113,12 +113,3 @@ it('a waiter for which no permit is free does not delay the published limits', a
   expect(MINUTE - (await minLeftWithin(6_000))).toBeLessThan(2_000 + 500);
   expect(world.queue('x')).toHaveLength(1);
 });
-
-it('holders publish a growing limit less often only while their writes are slow', async () => {
-  const { world, time, minLeftWithin } = await extending(MINUTE, { holders: 40 });
-  world.latency = () => 250;
-  expect(MINUTE - (await minLeftWithin(8_000))).toBeGreaterThan(4_000);
-  world.latency = () => 20;
-  await time.advance(8_000);
-  expect(MINUTE - (await minLeftWithin(3_000))).toBeLessThan(2_000 + 500);
-});
