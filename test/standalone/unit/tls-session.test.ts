@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   createAuthority,
@@ -15,7 +15,7 @@ const { certificate: cert, key } = await createServingCertificate(authority, ['1
 
 async function connected() {
   const server = createServer({ cert, key }, ({ url = '', socket }, response) => {
-    const isResumed = (socket as TLSSocket).isSessionReused();
+    const isResumed = socket instanceof TLSSocket && socket.isSessionReused();
     if (!url.startsWith('/hang')) response.end(JSON.stringify({ isResumed }));
   });
   const port = await listen(server);

@@ -63,6 +63,17 @@ describe('the backoff of connections', { tags: 'long' }, () => {
     expect(recoverySeconds).toBeLessThan(50);
   });
 
+  it('keeps an unlimited wait away from a congested server for longer than one with a timeout', async () => {
+    const congested = { outage: 'stall', latencyMs: 2_000 } as const;
+    expect(await longestCall({ ...congested, call: 'an unlimited wait' })).toBeGreaterThan(20_000);
+    expect(await longestCall({ ...congested, call: 'a wait with a timeout' })).toBeLessThan(10_000);
+  });
+
+  it('keeps the requests of a campaign open beyond their timeout on a congested server', async () => {
+    const congested = { outage: 'stall', latencyMs: 6_000 } as const;
+    expect(await longestCall({ ...congested, call: 'an unlimited campaign' })).toBeLessThan(30_000);
+  });
+
   it.each([
     ['a wait with a timeout', '15s'],
     ['a wait with a signal', '15s'],
@@ -72,6 +83,7 @@ describe('the backoff of connections', { tags: 'long' }, () => {
     ['a try behind an unlimited wait', '15s'],
     ['a counter', '15s'],
     ['a resignation', '15s'],
+    ['close', '15s'],
     ['a release', '5m'],
     ['a wait with a timeout', '5m'],
   ] as const)('delays %s by under 3 s after a hang, with a TTL of %s', async (call, ttl) => {

@@ -20,6 +20,8 @@ interface Scenario {
   readonly outage: Outage;
   readonly seconds: number;
   readonly ttl?: '15s' | '30s' | '5m';
+  /** The latency from the start of the outage on. */
+  readonly latencyMs?: number;
 }
 
 export interface FleetScenario extends Scenario {
@@ -27,8 +29,6 @@ export interface FleetScenario extends Scenario {
   readonly hasSignal?: boolean;
   /** How many requests a second the server can serve for each client; unlimited by default. */
   readonly capacity?: number;
-  /** The latency from the start of the outage on. */
-  readonly latencyMs?: number;
 }
 
 export interface FleetResult {
@@ -110,6 +110,7 @@ const CALLS = {
   'a counter': ({ client }) => client.counter('count').add(1),
   'a release': ({ held }) => held.release(),
   'a resignation': ({ term }) => term.resign(),
+  close: ({ client }) => client.close(),
 } satisfies Record<string, (holder: Holder) => Promise<unknown>>;
 
 /** Resolves with the duration of a call that begins as the outage ends, in a client that has waited all along. */
@@ -118,7 +119,10 @@ async function timeCall(scenario: CallScenario): Promise<number> {
   const client = await connect();
   const held = await time.settled(client.lock('held').acquire());
   const term = await time.settled(client.election('led', { ttl: '5m' }).acquire());
-  void sleep(15_000).then(() => client.lock('awaited').run(() => undefined));
+  void sleep(15_000)
+    .then(() => client.lock('awaited').run(() => undefined))
+    .catch(() => undefined);
+  server.latencyMs = scenario.latencyMs ?? server.latencyMs;
   await time.settled(server.fail(scenario.outage, 1_000 * scenario.seconds));
   const since = time.now;
   await time.settled<unknown>(CALLS[scenario.call]({ client, held, term }));

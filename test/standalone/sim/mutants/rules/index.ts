@@ -2,6 +2,7 @@ import type { Mutant } from '../mutant.ts';
 import { busyLocks } from './busy-locks.ts';
 import { callbacks } from './callbacks.ts';
 import { outages } from './outages.ts';
+import { connections } from './connections.ts';
 import { death } from './death.ts';
 import { doubt } from './doubt.ts';
 import { elections } from './elections.ts';
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   locks,
   busyLocks,
   outages,
+  connections,
   terminating,
   modes,
   callbacks,
