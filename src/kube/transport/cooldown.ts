@@ -2,7 +2,10 @@ import { pause, type Clock, type Random } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { CanWait } from './transport.ts';
 
-/** The latency below which a client returns, and its longest pause between two probes. */
+/**
+ * The latency below which a client returns, and its longest pause between two probes. At the higher latency, a fleet
+ * can stay congested. But a caller with a limit would otherwise fail on a server that is merely slow.
+ */
 const UNLIMITED_WAIT = { latencyMs: 1_000, pauseMs: 12_000 };
 const LIMITED_WAIT = { latencyMs: 3_000, pauseMs: 2_000 };
 /** The accepted latency grows by this fraction of the wait, because the server may stay slow. */
