@@ -301,7 +301,8 @@ export class Transport implements Requests {
   ): () => void {
     const sentAt = this.#clock.now();
     const check = (): void => {
-      const left = sentAt + this.#connections.stretch(timeoutMs) - this.#clock.now();
+      const stretchedMs = Math.min(this.#connections.stretch(timeoutMs), this.#limit ?? Infinity);
+      const left = sentAt + stretchedMs - this.#clock.now();
       if (left < STRETCH_STEP_MS || retriedUntil?.aborted !== false) expire();
       else cancel = this.#clock.schedule(STRETCH_STEP_MS, check);
     };
