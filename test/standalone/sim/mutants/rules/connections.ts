@@ -42,7 +42,7 @@ export const connections: Rules = {
     file: MANAGER,
     find: 'MAX_STRETCH = 3',
     replace: 'MAX_STRETCH = 1',
-    shownBy,
+    shownBy: { test: 'test/standalone/unit/stretched-timeout.test.ts' },
   },
   'fleet-returns-at-once': {
     rule: 'The client replaces a lost session only after a probe has taken less than 1 s',
