@@ -8,7 +8,6 @@ if sys.argv[1] == "gevent":
     monkey.patch_all()
 
 import atexit
-import ctypes
 import gc
 import multiprocessing
 import os
@@ -17,6 +16,11 @@ import socket
 import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
+
+if sys.argv[2] == "fork_without_hooks":
+    # As in a server that forks from C. A bare fork() would deadlock the interpreter
+    # of the child whenever another thread was waiting for the GIL.
+    os.register_at_fork = lambda **_: None
 
 from support import TIMEOUT, WatchedLock, eventually, in_background
 
@@ -28,8 +32,8 @@ lock = client.lock(sys.argv[3], wait=TIMEOUT)
 watched = WatchedLock(lock)
 
 
-def in_child(function, fork=os.fork):
-    pid = fork()
+def in_child(function):
+    pid = os.fork()
     if pid == 0:
         try:
             function()
@@ -58,7 +62,7 @@ def assert_renewed(held):
     assert held.valid
 
 
-def fork_inside_a_lock(fork=os.fork):
+def fork_inside_a_lock():
     def child():
         assert not held.valid
         assert held.lost.wait(0)
@@ -73,13 +77,13 @@ def fork_inside_a_lock(fork=os.fork):
                 and not any(held._claim.process.idle_connections.values())
             )
         )
-        in_child(child, fork)
+        in_child(child)
         assert lock.status().held
         assert_renewed(held)
 
 
 def fork_without_hooks():
-    fork_inside_a_lock(ctypes.PyDLL(None).fork)
+    fork_inside_a_lock()
 
 
 def fork_after_a_lock():
