@@ -474,9 +474,8 @@ spec:
     namespaceSelector:
       matchLabels: { leasehold.dev/guard: enforced }
 ---
-# Taking others out of a lock: holders, and waiters that are not granted. Evaluated only then, once for
-# each session of the namespace: what a session says that it is blank, or that it disowns the attempt,
-# is final, however old the copy that the API server looks at.
+# Rejects the removal of another holder or waiter whose session is alive. The API server evaluates it once for each
+# session of the namespace. A revocation or an abandoned attempt is final, so a stale copy of a session is safe.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -494,24 +493,18 @@ spec:
         operations: ['UPDATE']
         resources: ['leases']
   matchConditions:
-    - name: takes-from-others
+    # One condition, because the API server evaluates all of them for each session, even if the first is false.
+    - name: removes-an-entry-of-the-session
       expression: >-
-        oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock'
-        && oldObject.metadata.?annotations.orValue({}).size() <= 160
-        && oldObject.metadata.?annotations.orValue({}).exists(key, !(key in object.metadata.?annotations.orValue({}))
-        && (key.startsWith('holder.leasehold.dev/') || (key.startsWith('queue.leasehold.dev/')
-        && oldObject.metadata.annotations[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))
-        != object.metadata.?annotations[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
-        .filter(field, field.startsWith('uid=') || field.startsWith('principal='))))
-        && !(' ' + oldObject.metadata.annotations[key] + ' ').contains(' principal=' + (
-        'authentication.kubernetes.io/pod-uid' in request.userInfo.?extra.orValue({})
-        ? 'pod:' + request.userInfo.extra['authentication.kubernetes.io/pod-uid'][0]
-        : 'user:' + request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '))
-    - name: may-not-settle
-      expression: >-
-        ['settle', 'steal'].all(verb, !authorizer.group('coordination.k8s.io').resource('leases')
-        .namespace(request.namespace).name(oldObject.metadata.name).check(verb).allowed())
+        params != null && has(oldObject.metadata.annotations) && oldObject.metadata.annotations.size() <= 160
+        && oldObject.metadata.annotations.exists(key, oldObject.metadata.annotations[key].contains(params.metadata.uid)
+        && !(key in object.metadata.?annotations.orValue({})))
+        && oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock'
   variables:
+    - name: exempt
+      expression: >-
+        ['settle', 'steal'].exists(verb, authorizer.group('coordination.k8s.io').resource('leases')
+        .namespace(request.namespace).name(oldObject.metadata.name).check(verb).allowed())
     - name: mark
       expression: >-
         ' principal=' + ('authentication.kubernetes.io/pod-uid' in request.userInfo.?extra.orValue({})
@@ -519,7 +512,7 @@ spec:
         : 'user:' + request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '
   validations:
     - expression: >-
-        params == null || params.?spec.?holderIdentity.orValue('') == ''
+        variables.exempt || params.?spec.?holderIdentity.orValue('') == ''
         || oldObject.metadata.annotations.all(key, key in object.metadata.?annotations.orValue({})
         || !(key.startsWith('holder.leasehold.dev/') || (key.startsWith('queue.leasehold.dev/')
         && oldObject.metadata.annotations[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))

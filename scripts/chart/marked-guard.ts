@@ -5,6 +5,20 @@ const NAME = 'leasehold-guard-mark';
 const HEADER = `# Written by \`npm run chart\` from deploy/guard/locks.yaml, which it replaces on Kubernetes 1.36 and later. There the API
 # server itself marks the writes that take others out of a lock, and asks the sessions for these alone.
 `;
+/** True if the write removes a holder of another principal, or such a waiter without granting it the lock. */
+const REMOVES_OTHERS = `oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock'
+  && oldObject.metadata.?annotations.orValue({}).size() <= 160
+  && oldObject.metadata.?annotations.orValue({}).exists(key, !(key in object.metadata.?annotations.orValue({}))
+  && (key.startsWith('holder.leasehold.dev/') || (key.startsWith('queue.leasehold.dev/')
+  && oldObject.metadata.annotations[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))
+  != object.metadata.?annotations[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
+  .filter(field, field.startsWith('uid=') || field.startsWith('principal='))))
+  && !(' ' + oldObject.metadata.annotations[key] + ' ').contains(' principal=' + (
+  'authentication.kubernetes.io/pod-uid' in request.userInfo.?extra.orValue({})
+  ? 'pod:' + request.userInfo.extra['authentication.kubernetes.io/pod-uid'][0]
+  : 'user:' + request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '))`;
+const IS_NOT_EXEMPT = `['settle', 'steal'].all(verb, !authorizer.group('coordination.k8s.io').resource('leases')
+  .namespace(request.namespace).name(oldObject.metadata.name).check(verb).allowed())`;
 
 interface Policy {
   readonly kind: string;
@@ -16,11 +30,6 @@ interface MatchResources {
   readonly namespaceSelector?: object;
   readonly objectSelector?: object;
   readonly resourceRules?: readonly object[];
-}
-
-interface Condition {
-  readonly name: string;
-  readonly expression: string;
 }
 
 /**
@@ -55,7 +64,7 @@ export function markedGuard(locks: string): string {
  * Otherwise the policy removes the label.
  */
 function marker({ spec }: Policy): object[] {
-  const conditions = (spec.matchConditions as Condition[]).map(({ expression }) => expression);
+  const needsMark = `(${REMOVES_OTHERS}) && (${IS_NOT_EXEMPT})`.replaceAll(/\n */g, ' ');
   const isMarked = `'${MARK}' in object.metadata.?labels.orValue({})`;
   const path = `'/metadata/labels/' + jsonpatch.escapeKey('${MARK}')`;
   const apiVersion = 'admissionregistration.k8s.io/v1';
@@ -72,7 +81,7 @@ function marker({ spec }: Policy): object[] {
           {
             name: 'mark-is-wrong',
             // Skip a Lease that has no labels at all, because the guard rejects it anyway.
-            expression: `has(object.metadata.labels) && (${isMarked}) != (${conditions.map((one) => `(${one})`).join(' && ')})`,
+            expression: `has(object.metadata.labels) && (${isMarked}) != (${needsMark})`,
           },
         ],
         mutations: [

@@ -567,24 +567,17 @@ spec:
         resources:
           - leases
   matchConditions:
-    - name: takes-from-others
+    - name: removes-an-entry-of-the-session
       expression: >-
-        oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock' &&
-        oldObject.metadata.?annotations.orValue({}).size() <= 160 &&
-        oldObject.metadata.?annotations.orValue({}).exists(key, !(key in object.metadata.?annotations.orValue({})) &&
-        (key.startsWith('holder.leasehold.dev/') || (key.startsWith('queue.leasehold.dev/') &&
-        oldObject.metadata.annotations[key].split(' ').filter(field, field.startsWith('uid=') ||
-        field.startsWith('principal=')) != object.metadata.?annotations[?('holder.leasehold.dev/' +
-        key.substring(20))].orValue('').split(' ') .filter(field, field.startsWith('uid=') ||
-        field.startsWith('principal=')))) && !(' ' + oldObject.metadata.annotations[key] + ' ').contains(' principal=' +
-        ( 'authentication.kubernetes.io/pod-uid' in request.userInfo.?extra.orValue({}) ? 'pod:' +
-        request.userInfo.extra['authentication.kubernetes.io/pod-uid'][0] : 'user:' +
-        request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '))
-    - name: may-not-settle
-      expression: >-
-        ['settle', 'steal'].all(verb, !authorizer.group('coordination.k8s.io').resource('leases')
-        .namespace(request.namespace).name(oldObject.metadata.name).check(verb).allowed())
+        params != null && has(oldObject.metadata.annotations) && oldObject.metadata.annotations.size() <= 160 &&
+        oldObject.metadata.annotations.exists(key, oldObject.metadata.annotations[key].contains(params.metadata.uid) &&
+        !(key in object.metadata.?annotations.orValue({}))) &&
+        oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock'
   variables:
+    - name: exempt
+      expression: >-
+        ['settle', 'steal'].exists(verb, authorizer.group('coordination.k8s.io').resource('leases')
+        .namespace(request.namespace).name(oldObject.metadata.name).check(verb).allowed())
     - name: mark
       expression: >-
         ' principal=' + ('authentication.kubernetes.io/pod-uid' in request.userInfo.?extra.orValue({}) ? 'pod:' +
@@ -592,8 +585,8 @@ spec:
         request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '
   validations:
     - expression: >-
-        params == null || params.?spec.?holderIdentity.orValue('') == '' || oldObject.metadata.annotations.all(key, key
-        in object.metadata.?annotations.orValue({}) || !(key.startsWith('holder.leasehold.dev/') ||
+        variables.exempt || params.?spec.?holderIdentity.orValue('') == '' || oldObject.metadata.annotations.all(key,
+        key in object.metadata.?annotations.orValue({}) || !(key.startsWith('holder.leasehold.dev/') ||
         (key.startsWith('queue.leasehold.dev/') && oldObject.metadata.annotations[key].split(' ').filter(field,
         field.startsWith('uid=') || field.startsWith('principal=')) !=
         object.metadata.?annotations[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
