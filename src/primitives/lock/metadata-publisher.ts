@@ -4,17 +4,13 @@ import { settle } from '../../protocol/settle.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import type { Hold } from '../hold/held.ts';
 import type { Attempt, LockTarget } from './context.ts';
+import { CYCLE, MetadataBatch } from './metadata-batch.ts';
 import { updateMetadata } from './own-entry.ts';
 
 /** The delay before changed metadata is written. Nothing is written if the caller releases the lock sooner. */
 const DELAY_MS = 1_000;
 /** The patches of this many holders leave enough gaps for a compare-and-swap by chance. */
 const FEW_HOLDERS = 10;
-/**
- * More holders each have a slot at the start of a cycle of the wall clock. The rest of the cycle is a gap for writers
- * that no holder can see, such as a try. Two cycles and a request stay within the documented lag of two seconds.
- */
-const CYCLE = { lengthMs: 900, slotsMs: 500 };
 /** The average delay per holder while a grant is due, because skewed clocks or a slow API server can close the gap. */
 const YIELD_PER_HOLDER_MS = 100;
 /** A holder skips no slot this close to its published limit, so that the hold never looks overdue. */
@@ -31,7 +27,6 @@ export class MetadataPublisher {
   #update: { readonly hold: Hold; readonly cancellation: AbortController } | undefined;
   /** The expiry in the last write for each hold, in Unix time. */
   #written: WeakMap<Hold, number> | undefined;
-  #slotMs: number | undefined;
 
   constructor(target: LockTarget, attempt: Attempt) {
     this.#target = target;
@@ -62,14 +57,15 @@ export class MetadataPublisher {
 
   async #write(hold: Hold, signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.#delay(hold, signal);
+      const batch = await this.#delay(hold, signal);
       let data = this.#data;
       let expiry = hold.publishedExpiry;
       const latest = (): string | undefined => {
         expiry = hold.publishedExpiry;
         return (data = this.#data);
       };
-      if (!signal.aborted) await updateMetadata(this.#target, this.#attempt.id, latest, signal);
+      if (!signal.aborted)
+        await updateMetadata(this.#target, this.#attempt.id, latest, signal, batch?.patch);
       if (signal.aborted) return;
       if (expiry !== undefined) (this.#written ??= new WeakMap()).set(hold, expiry);
       if (data === this.#data) break;
@@ -77,17 +73,18 @@ export class MetadataPublisher {
     this.#update = undefined;
   }
 
-  #delay(hold: Hold, signal: AbortSignal): Promise<unknown> {
-    const written = this.#written?.get(hold);
-    return written !== undefined && this.#holders > FEW_HOLDERS
-      ? this.#untilSlot(hold, written, signal)
-      : pause(this.#target.context.deps.clock, DELAY_MS, signal);
-  }
-
-  /** The patches of `extend()` never lose a conflict, so a steady stream of them would starve every compare-and-swap. */
-  async #untilSlot(hold: Hold, writtenExpiry: number, signal: AbortSignal): Promise<void> {
+  /**
+   * The patches of `extend()` never lose a conflict, so a steady stream of them would starve every compare-and-swap.
+   * One of many holders therefore waits for the slot of a batch, which this returns.
+   */
+  async #delay(hold: Hold, signal: AbortSignal): Promise<MetadataBatch | undefined> {
     const { clock, random } = this.#target.context.deps;
-    const slotMs = (this.#slotMs ??= Math.floor(random() * CYCLE.slotsMs));
+    const writtenExpiry = this.#written?.get(hold);
+    if (writtenExpiry === undefined || this.#holders <= FEW_HOLDERS) {
+      await pause(clock, DELAY_MS, signal);
+      return undefined;
+    }
+    const batch = MetadataBatch.of(this.#target);
     const yieldMs = this.#holders * YIELD_PER_HOLDER_MS * (0.5 + random());
     const since = clock.now();
     const maySkip = (): boolean => {
@@ -97,10 +94,9 @@ export class MetadataPublisher {
       // Using every other slot keeps the patches as far apart as they would be without the gap.
       return waitedMs <= CYCLE.lengthMs || (waitedMs < yieldMs && this.#isGrantDue);
     };
-    do {
-      const sinceSlotMs = Math.floor(clock.wall() - slotMs) % CYCLE.lengthMs;
-      await pause(clock, CYCLE.lengthMs - sinceSlotMs, signal);
-    } while (!signal.aborted && maySkip());
+    do await batch.nextSlot(signal);
+    while (!signal.aborted && maySkip());
+    return batch;
   }
 
   get #isGrantDue(): boolean {

@@ -30,6 +30,18 @@ export function downgrade(target: LockTarget, { id, session }: Attempt): Promise
   });
 }
 
+export type SendPatch = (operations: readonly PatchOperation[]) => Promise<Outcome<unknown>>;
+
+/** Sends the operations of one or more {@link entryPatch} as one request. */
+export async function patchEntries(
+  { context, name, view }: LockTarget,
+  operations: readonly PatchOperation[],
+): Promise<Outcome<unknown>> {
+  const outcome = await context.api.jsonPatch(name.lease, operations, HEDGED);
+  if (outcome.kind === 'done') view.wrote(outcome.body);
+  return outcome;
+}
+
 /**
  * Writes a holder's new metadata. Retries until `signal` aborts, and ignores a permanent rejection.
  *
@@ -40,13 +52,14 @@ export async function updateMetadata(
   id: string,
   latest: () => string | undefined,
   signal: AbortSignal,
+  sendInBatch?: SendPatch,
 ): Promise<void> {
-  const { view, context, name } = target;
-  const known = view.synced ? view.state() : undefined;
+  const { view, context } = target;
+  // A read by each hold would split the batch. A stale cache only fails the patch's test.
+  const known = view.synced || sendInBatch ? view.state() : undefined;
   let isPatchRejected = false;
-  const patch = async (operations: readonly PatchOperation[]): Promise<Outcome<unknown>> => {
-    const outcome = await context.api.jsonPatch(name.lease, operations, HEDGED);
-    if (outcome.kind === 'done') view.wrote(outcome.body);
+  const patch: SendPatch = async (operations) => {
+    const outcome = await (sendInBatch?.(operations) ?? patchEntries(target, operations));
     if (outcome.kind !== 'refused' || outcome.status !== 422) return outcome;
     // A failed test and an invalid Lease have the same status. A compare-and-swap distinguishes them.
     isPatchRejected = true;

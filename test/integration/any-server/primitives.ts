@@ -3,7 +3,14 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { pause } from '../../../src/util/clock.ts';
 import { formatEntry } from '../../../src/protocol/entry.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
-import type { Duration, Leasehold, LeaseholdError, OwnedShard } from '../../../src/index.ts';
+import type {
+  Duration,
+  Held,
+  Leasehold,
+  LeaseholdError,
+  OwnedShard,
+  Semaphore,
+} from '../../../src/index.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import {
   leaseNames,
@@ -92,23 +99,33 @@ export function primitives(
       await second.release();
     });
 
+    async function extendAndAwaitLimits(pool: Semaphore, holds: readonly Held[], hours: number) {
+      const earliest = a.clock.wall() + (hours - 1) * 3_600_000;
+      for (const held of holds) held.extend?.(hours * 3_600_000);
+      await waitUntil(async () => {
+        const { holders } = await pool.status();
+        const limits = holders.map(({ metadata }) => Date.parse(String(metadata?.until)));
+        return limits.filter((limit) => limit > earliest).length === holds.length;
+      });
+    }
+
     it('publishes the limit of each holder of a semaphore after extend()', async () => {
       const pool = (client: Leasehold) => client.semaphore('extended', { permits: 3 });
       const options = { atMost: '1h', metadata: { why: '<one> "&" two' } } as const;
       const holds = await Promise.all([a, b, c].map((client) => pool(client).acquire(options)));
       const waiting = pool(late).acquire();
       await queued('extended', 1);
-      for (const hours of [3, 5]) {
-        const earliest = a.clock.wall() + (hours - 1) * 3_600_000;
-        for (const held of holds) held.extend?.(hours * 3_600_000);
-        await waitUntil(async () => {
-          const status = await pool(a).status();
-          const limits = status.holders.map(({ metadata }) => Date.parse(String(metadata?.until)));
-          return limits.filter((limit) => limit > earliest).length === 3;
-        });
-      }
+      for (const hours of [3, 5]) await extendAndAwaitLimits(pool(a), holds, hours);
       for (const held of holds) await held.release();
       await (await waiting).release();
+    });
+
+    it('publishes the limits of 30 holds of one client after extend()', async () => {
+      const pool = a.semaphore('batched', { permits: 30 });
+      const holds = [];
+      while (holds.length < 30) holds.push(await pool.acquire({ atMost: '1h' }));
+      for (const hours of [3, 5]) await extendAndAwaitLimits(pool, holds, hours);
+      await Promise.all(holds.map((held) => held.release()));
     });
 
     it('delivers a request to release the lock to the current holder, but not to the next holder', async () => {

@@ -9,13 +9,17 @@ import { World } from './world/world.ts';
 
 const ROUND_TRIP_MS = 160;
 
-/** Process `a` holds permits of `x`. */
-async function holding(holders: number, free: number) {
+/** The processes hold equal shares of the permits of `x`. */
+async function holding(holders: number, free: number, processes = 1) {
   const { world, time, a } = new World();
   const spec = { mode: 'permit', of: holders + free, weight: 1 } as const;
+  const owners = Array.from({ length: processes }, (_, index) =>
+    world.process(`p${String(index)}`),
+  );
   const holds = [];
   while (holds.length < holders) {
-    holds.push(await time.settled(a.acquire('x', { atMost: MINUTE }, spec)));
+    const owner = must(owners[holds.length % processes]);
+    holds.push(await time.settled(owner.acquire('x', { atMost: MINUTE }, spec)));
     await time.advance(1_000 / holders);
   }
   await time.advance(2_000);
@@ -29,8 +33,8 @@ async function holding(holders: number, free: number) {
 }
 
 /** Each hold is extended several times a second. */
-async function extending(byMs: number, { holders = 50, free = 5 } = {}) {
-  const state = await holding(holders, free);
+async function extending(byMs: number, { holders = 50, free = 5, processes = 1 } = {}) {
+  const state = await holding(holders, free, processes);
   const { world, time, holds, publishedLeft } = state;
   world.latency = () => ROUND_TRIP_MS / 2;
   const actor = { world, process: world.a, dice: new Dice(1) };
@@ -62,16 +66,47 @@ async function blockGrant({ world, time, spec }: Awaited<ReturnType<typeof holdi
 
 describe.each([MINUTE, 2_000])('beside 50 holders that keep calling extend(%i)', (byMs) => {
   it.each(['acquire', 'tryAcquire'] as const)('%s gets a free permit', async (method) => {
-    const { world, time, spec } = await extending(byMs);
+    const { world, time, spec } = await extending(byMs, { processes: 25 });
     for (let call = 0; call < 3; call += 1)
       expect((await time.settled(world.b[method]('x', {}, spec), 5_000))?.valid).toBe(true);
   });
 
   it('requestRelease and resize succeed', async () => {
-    const { world, time, spec } = await extending(byMs);
+    const { world, time, spec } = await extending(byMs, { processes: 25 });
     const semaphore = world.b.locks.semaphore('x', spec.of);
     expect(await time.settled(semaphore.requestRelease(), 5_000)).toBe(50);
     expect(await time.settled(outcomeOf(semaphore.resize(70)), 5_000)).toBe('done');
+  });
+});
+
+describe('16 holds of one process', () => {
+  /** Extends all holds, and returns the writes and reads of the record until their limits are due. */
+  async function extendAll({ world, holds }: Awaited<ReturnType<typeof holding>>) {
+    for (const held of holds) held.extend?.('10m');
+    const sent = await world.sentWithin(2_000);
+    return sent.filter(({ name }) => name === 'x');
+  }
+
+  it('publish their limits in one request', async () => {
+    const state = await holding(16, 0);
+    expect(await extendAll(state)).toHaveLength(1);
+    expect(state.publishedLeft()).toBeGreaterThan(9 * MINUTE);
+  });
+
+  it('publish their limits although the release of one overtakes that request', async () => {
+    const state = await holding(16, 0);
+    const { world, time, holds, publishedLeft } = state;
+    world.latency = () => 1;
+    const stop = world.inject(({ name }) => {
+      if (name !== 'x') return undefined;
+      stop();
+      queueMicrotask(() => void holds[5]?.release());
+      return { kind: 'slow', there: 50, back: 1 };
+    });
+    expect((await extendAll(state)).length).toBeLessThan(holds.length);
+    await time.advance(100);
+    expect(world.holders('x')).toHaveLength(15);
+    expect(publishedLeft()).toBeGreaterThan(9 * MINUTE);
   });
 });
 

@@ -23,9 +23,9 @@ export const extending: Scenario = {
     const isSkewed = seed % 2 === 1;
     const byMs = isSkewed || dice.chance(0.5) ? 60_000 : 2_000;
     const spec = { mode: 'permit', of: 100, weight: 1 } as const;
-    for (let index = 0; index < 6; index += 1) {
-      const process = world.process(`p${String(index)}`, { skew: isSkewed ? 150 * index : 0 });
-      for (let permit = 0; permit < 10; permit += 1) {
+    for (let index = 0; index < 30; index += 1) {
+      const process = world.process(`p${String(index)}`, { skew: isSkewed ? 30 * index : 0 });
+      for (let permit = 0; permit < 2; permit += 1) {
         const held = await world.time.settled(process.acquire('x', { atMost: byMs }, spec));
         keepExtending({ world, process, dice }, held, byMs).catch((error: unknown) =>
           world.fail(error),

@@ -103,7 +103,7 @@ export const modes: Rules = {
   'extend-leaves-no-gap': {
     rule: 'Holders leave a common gap / a stream of them can starve a compare-and-swap',
     without: 'A try never gets a free permit.',
-    file: 'src/primitives/lock/metadata-publisher.ts',
+    file: 'src/primitives/lock/metadata-batch.ts',
     find: 'slotsMs: 500',
     replace: 'slotsMs: 900',
     shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
