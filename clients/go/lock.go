@@ -84,7 +84,8 @@ func withParameter(key, value string) LockOption {
 	}
 }
 
-// Lock returns the exclusive lock with this name. Waiters get it in order of arrival.
+// Lock returns the exclusive lock with this name. Waiters get it in order of arrival, with
+// the exceptions under "Order" in docs/reference/locks.md.
 func (c *Client) Lock(name string, options ...LockOption) *Locker {
 	return &Locker{c, name, slices.Clone(options)}
 }
