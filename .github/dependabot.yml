@@ -8,6 +8,8 @@ updates:
     ignore:
       # Not every version has binaries for all platforms: update it by hand.
       - dependency-name: node
+      # Later versions reject patterns that released programs may use.
+      - dependency-name: croner
   - package-ecosystem: github-actions
     directory: /
     schedule: { interval: monthly }
