@@ -5,13 +5,13 @@ import { applicationRules, podOf } from '../../harness/cluster/application.ts';
 import { Guarded } from '../../harness/cluster/guarded.ts';
 import { sharedCluster, startSharedCluster } from '../../harness/cluster/shared.ts';
 import { Worker } from '../../harness/process/worker.ts';
-import { sum } from '../../harness/util/statistics.ts';
+import { monotonic, sum } from '../../harness/util/statistics.ts';
 import { newestRelease } from '../newest-release.ts';
 import type { Figure } from '../report.ts';
 import type { BaselineRun } from './baseline-worker.ts';
 import type { Clients } from './library-worker.ts';
 import { MEANINGS, sample, type Sample } from './sample.ts';
-import { SCENARIOS, type Completion, type Scenario } from './scenarios.ts';
+import { SCENARIOS, TIMEOUT_MS, type Completion, type Scenario } from './scenarios.ts';
 
 const DEFAULT_RUNS = ['lock:30', 'lock:100', 'lock:200', 'lock:300', 'busy:100', 'mixed:100'];
 const PROCESSES = 4;
@@ -39,7 +39,7 @@ export async function measure(): Promise<Figure[]> {
     const namespace = values.guard
       ? (await Guarded.open()).namespace
       : await cluster.createNamespace();
-    const { crowd, bystanderMs, losses } = await runCrowd(cluster, namespace, scenario, {
+    const { crowd, bystanderMs, drainMs, losses } = await runCrowd(cluster, namespace, scenario, {
       size,
       ttl: Number(values.ttl) * 1_000,
     });
@@ -52,6 +52,14 @@ export async function measure(): Promise<Figure[]> {
       },
       { name: `${name}/lost`, value: losses, atMost: 0, meaning: 'lost sessions, holds and terms' },
     );
+    if (drainMs !== undefined) {
+      figures.push({
+        name: `${name}/drain`,
+        value: drainMs / 1_000,
+        atMost: TIMEOUT_MS / 1_000,
+        meaning: 'the wait of one more client after the last call has ended, in s',
+      });
+    }
     if (scenario !== SCENARIOS.lock) continue;
     const baseline = await runBaseline(cluster, size);
     figures.push(...figuresOf(`baseline:${String(size)}`, baseline), {
@@ -80,7 +88,7 @@ async function runCrowd(
   namespace: string,
   { call, setup, released = 0, busy = 0 }: Scenario,
   { size, ttl }: { readonly size: number; readonly ttl: number },
-): Promise<{ crowd: Sample; bystanderMs: number; losses: number }> {
+): Promise<{ crowd: Sample; bystanderMs: number; drainMs?: number; losses: number }> {
   await using stack = new AsyncDisposableStack();
   const start = async (where: string, count: number, library = CHECKOUT): Promise<Worker> => {
     const worker = startWorker(stack, 'library-worker.ts');
@@ -95,6 +103,7 @@ async function runCrowd(
   }
   const regulars = busy > 0 ? [await start(namespace, busy)] : [];
   const looping = regulars.map((worker) => worker.call('loop', 0));
+  const latecomer = call === 'lock' ? await start(namespace, 1) : undefined;
   const bystander = await start(await cluster.createNamespace(), 1);
   await bystander.call('holdAndLead');
   if (setup) await Promise.all(workers.map((worker) => worker.call('run', setup)));
@@ -102,10 +111,18 @@ async function runCrowd(
   const crowd = await sample(cluster, () =>
     workers.map((worker) => worker.call<Completion[]>('run', call)),
   );
+  const drainMs = latecomer && (await timeToLock(latecomer));
   const all = [...workers, ...regulars, bystander];
   await Promise.all([...all.map((worker) => worker.call('endLoops')), ...looping]);
   const losses = sum(await Promise.all(all.map((worker) => worker.call<number>('losses'))));
-  return { crowd, bystanderMs: Math.max(...(await waits)), losses };
+  return { crowd, bystanderMs: Math.max(...(await waits)), drainMs, losses };
+}
+
+/** In milliseconds. Infinite if the call fails. */
+async function timeToLock(worker: Worker): Promise<number> {
+  const start = monotonic();
+  const [doneAt] = await worker.call<Completion[]>('run', 'lock');
+  return (doneAt ?? Infinity) - start;
 }
 
 async function runBaseline(cluster: ClusterAccess, size: number): Promise<Sample> {
