@@ -48,6 +48,16 @@ export function endedHolders(): void {
       expect(settled.body.spec?.holderIdentity).toBe('c');
     });
 
+    test.for(['settle', 'steal'])(
+      'is allowed with the RBAC verb `%s`, although the session is alive',
+      async (verb) => {
+        const rescuer = await guarded.pod(`may-${verb}`, `may-${verb}`);
+        await guarded.allow(`may-${verb}`, verb);
+        const { locked } = await aged();
+        expect((await attack(rescuer, locked, settle(locked))).status).toBe(200);
+      },
+    );
+
     test('is allowed if the holder has listed its attempt in the `leasehold.dev/void` annotation of its session', async () => {
       const { session: lives, locked } = await aged();
       const annotations = { 'leasehold.dev/void': 'a-7 a-1' };
@@ -56,5 +66,22 @@ export function endedHolders(): void {
       const settled = await until(() => attack(thief, locked, settle(locked)), isDone);
       expect(settled.body.spec?.holderIdentity).toBe('c');
     });
+  });
+
+  test('a holder cannot remove a waiter whose session is alive', async () => {
+    const { uid = '' } = (await session(victim)).metadata;
+    const locked = await guarded.force(
+      lock({
+        'holder.leasehold.dev/c-1': entry(thief, 'c'),
+        'queue.leasehold.dev/a-1': entry(victim, 'a', { uid }),
+      }),
+    );
+    const removal = { metadata: { annotations: { 'queue.leasehold.dev/a-1': null } } };
+    // The API server's cache of sessions may lag.
+    const rejected = await until(
+      () => thief.merge(`${locked.metadata.name}?dryRun=All`, removal),
+      (response) => !isDone(response),
+    );
+    expect(rejected.body.message).toContain('has not ended');
   });
 }

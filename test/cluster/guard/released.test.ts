@@ -1,17 +1,20 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { applyGuard, Guarded, guardDirectories } from '../../../harness/cluster/guarded.ts';
-import { client } from '../../../harness/cluster/helpers.ts';
+import { client, until } from '../../../harness/cluster/helpers.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
+import * as current from '../../../src/index.ts';
 import { mergePatch } from '../../../src/testing/api-server/patch.ts';
 import { LABELLED_HANDOVERS, serveLongQueue } from '../../integration/any-server/busy-lock.ts';
 import { primitives } from '../../integration/any-server/primitives.ts';
 import { directoryOf, findReleased, isSince } from '../../release/compatibility/builds.ts';
 import { COMMITS, TESTED_COMMITS, type Release } from '../../../harness/util/releases.ts';
+import { create, entry, lock, session } from './leases.ts';
 import { manyCallers } from './many-callers.ts';
 
-/** Tests the current library under the guards of the released versions. Each guard has its own namespaces on one server. */
+/** Tests libraries and guards of different versions together. Each guard has its own namespaces on one server. */
 
 const RELEASE_LABEL = 'example.com/release';
 
@@ -48,7 +51,7 @@ function scopedTo(commit: string, manifest: Manifest): Manifest {
   return { ...renamed, spec: mergePatch(manifest.spec, change) };
 }
 
-async function namespaceUnder(commit: Release): Promise<string> {
+async function namespaceUnder(commit: string): Promise<string> {
   const namespace = await cluster.createNamespace();
   const metadata = { labels: { [RELEASE_LABEL]: commit } };
   await cluster.expect('PATCH', `/api/v1/namespaces/${namespace}`, { metadata });
@@ -121,3 +124,64 @@ test.for(TESTED_COMMITS.filter((commit) => !acceptsLabels(commit)))(
     ]);
   },
 );
+
+describe.for([
+  { guard: 'current', root: '.', isMarked: true },
+  { guard: 'current-before-1.36', root: '.', isMarked: false },
+  ...TESTED_COMMITS.filter((commit) => commit === COMMITS.at(-1)).map((commit) => ({
+    guard: 'released-before-1.36',
+    root: directoryOf(commit),
+    isMarked: false,
+  })),
+])('under the guard $guard', ({ guard, root, isMarked }) => {
+  beforeAll(async () => {
+    const directories = isMarked ? await guardDirectories(cluster) : ['guard'];
+    const manifests = manifestsOf(...directories.map((name) => `${root}/deploy/${name}/*.yaml`));
+    await applyGuard(
+      cluster,
+      manifests.map((one) => scopedTo(guard, one)),
+    );
+  });
+
+  test.for(TESTED_COMMITS)(
+    'a client of %s removes a dead holder, and takes turns with a current client',
+    async (commit) => {
+      const guarded = await Guarded.enforce(cluster, await namespaceUnder(guard));
+      const dead = await guarded.pod('dead');
+      const { name, uid = '' } = (await session(dead)).metadata;
+      const record = await create(
+        dead,
+        lock({ [`holder.leasehold.dev/${name}-1`]: entry(dead, name, { uid }) }),
+      );
+      await guarded.force({ spec: { holderIdentity: '' } }, name);
+      const lockOf = async ({ connect }: typeof current, identity: string) => {
+        const { kubeconfig } = await guarded.pod(identity);
+        const { namespace } = guarded;
+        const leasehold = await connect({
+          kubeconfig,
+          namespace,
+          identity,
+          ttl: LONG_TTL,
+          onEvent: () => undefined,
+        });
+        onTestFinished(() => leasehold.close());
+        return leasehold.lock(record.metadata.name);
+      };
+      const released = (await import(`${directoryOf(commit)}/dist/index.js`)) as typeof current;
+      const [older, newer] = [await lockOf(released, 'older'), await lockOf(current, 'newer')];
+
+      let held = await older.acquire();
+      for (const next of [newer, older]) {
+        const waiting = next.acquire();
+        await until(
+          () => newer.status(),
+          ({ queue }) => queue.length === 1,
+        );
+        const { fence } = held;
+        await held.release();
+        held = await waiting;
+        expect(held.fence).toBeGreaterThan(fence);
+      }
+    },
+  );
+});
