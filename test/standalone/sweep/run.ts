@@ -1,7 +1,9 @@
-/** `npm run sweep -- [PATTERN]` compares the checkout with released versions. See CONTRIBUTING.md. */
+/** `npm run sweep -- [--shard I/N] [PATTERN]` compares the checkout with released versions. See CONTRIBUTING.md. */
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { findRelease } from '../../../harness/util/released-build.ts';
 import { COMMITS, RELEASES } from '../../../harness/util/releases.ts';
+import { shardOf } from '../../support/shard.ts';
 import { Build } from './build.ts';
 import { CELLS, nameOf, type Cell } from './cells.ts';
 import { meanOf, verdictOf, type Score } from './verdict.ts';
@@ -11,12 +13,19 @@ const COMPARED = COMMITS.slice(COMMITS.indexOf('ae1e30f1a704'));
 /** One seed can be bad luck, so a cell fails only by its mean over this many. */
 const SEEDS_TO_CONFIRM = 10;
 
-const pattern = new RegExp(process.argv[2] ?? '');
-const cells = CELLS.filter((cell) => pattern.test(nameOf(cell)));
-if (cells.length === 0) {
-  console.error(`Usage: npm run sweep -- [PATTERN]\n\nThe cells:\n${CELLS.map(nameOf).join('\n')}`);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { shard: { type: 'string', default: '1/1' }, help: { type: 'boolean', default: false } },
+});
+const pattern = new RegExp(positionals[0] ?? '');
+const matching = CELLS.filter((cell) => pattern.test(nameOf(cell)));
+if (values.help || matching.length === 0) {
+  console.error(
+    `Usage: npm run sweep -- [--shard I/N] [PATTERN]\n\nThe cells:\n${CELLS.map(nameOf).join('\n')}`,
+  );
   process.exit(2);
 }
+const cells = shardOf(matching, values.shard);
 
 await using stack = new AsyncDisposableStack();
 const checkout = stack.use(new Build());

@@ -41,3 +41,16 @@ test('the ledger names the tests under onlyIf(false) in every project, and the f
     'test/a.test.ts > nested',
   ]);
 });
+
+test('a test that one job skips passes the check only with the ledger of a job that runs it', async () => {
+  for (const [job, hasRun] of Object.entries({ skips: false, runs: true })) {
+    const entry: LedgerEntry = { file: 'test/a.test.ts', title: 'adds', hasRun };
+    await writeFile(directory(job), `${JSON.stringify(entry)}\n`);
+  }
+  const check = (...ledgers: string[]) =>
+    promisify(execFile)(process.execPath, [join(ROOT, 'test/check-ledger.ts'), ...ledgers], {
+      cwd: directory(),
+    });
+  await expect(check('skips')).rejects.toThrow('test/a.test.ts > adds');
+  expect((await check('skips', 'runs', 'skips')).stdout).toContain('has run');
+});
