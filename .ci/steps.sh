@@ -10,7 +10,10 @@ selected=()
 # contains WORD WORDS...
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-is_selected() { [ "${#selected[@]}" -eq 0 ] || contains "$1" "${selected[@]}"; }
+# A step named STEP:PART is also selected by STEP.
+is_selected() {
+  [ "${#selected[@]}" -eq 0 ] || contains "$1" "${selected[@]}" || contains "${1%:*}" "${selected[@]}"
+}
 
 # names_in FUNCTION...: prints the names of the steps in these functions, without running them.
 # shellcheck disable=SC2317,SC2329
@@ -31,7 +34,7 @@ trap stop_background_steps EXIT
 # record NAME START: adds the time since START to the summary.
 record() {
   local seconds=$((SECONDS - $2))
-  printf '%-18s %3d:%02d\n' "$1" $((seconds / 60)) $((seconds % 60)) >>"$logs/times"
+  printf '%-22s %3d:%02d\n' "$1" $((seconds / 60)) $((seconds % 60)) >>"$logs/times"
 }
 
 # timed NAME COMMAND...

@@ -3,16 +3,27 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The full tier runs nightly. New advisories also appear without a commit.
+  # The full tier runs nightly, and on Sundays with all jobs. New advisories also appear without a commit.
   schedule:
-    - cron: '17 4 * * *'
+    - cron: '17 4 * * 1-6'
+    - cron: '17 4 * * 0'
 permissions:
   contents: read
+# A push to a pull request cancels its earlier run. Any other run has a group of its own.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
 jobs:
-  tier:
-    uses: ./.github/workflows/tier.yaml
+  first:
+    if: github.event_name != 'schedule'
+    uses: ./.github/workflows/job.yaml
+
+  full:
+    if: github.event_name == 'schedule'
+    uses: ./.github/workflows/full.yaml
     with:
-      full: ${{ github.event_name == 'schedule' }}
+      jobs: ${{ endsWith(github.event.schedule, ' 0') && 'all' || 'nightly' }}
+      new-seeds: true
 
   # The bundled packages are devDependencies, so "npm audit --omit=dev" would check none of them.
   audit:

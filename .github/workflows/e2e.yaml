@@ -5,6 +5,10 @@ on:
   pull_request:
 permissions:
   contents: read
+# A push to a pull request cancels its earlier run. Any other run has a group of its own.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
 jobs:
   kind:
     runs-on: ubuntu-24.04
@@ -15,7 +19,7 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       # The suite reuses the cluster of this name.
       - uses: helm/kind-action@v1
         with: { cluster_name: leasehold, config: harness/kind/three-nodes.yaml }

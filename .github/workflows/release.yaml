@@ -6,9 +6,10 @@ permissions:
   contents: read
 jobs:
   full:
-    uses: ./.github/workflows/tier.yaml
-    with: { full: true }
+    uses: ./.github/workflows/full.yaml
+    with: { jobs: all }
 
+  # This job restores no cache, so that no other run can affect what it publishes.
   release:
     needs: full
     runs-on: ubuntu-24.04
@@ -25,11 +26,11 @@ jobs:
         with: { node-version: 24, package-manager-cache: false }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17 }
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       - name: Compare the tag with package.json
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"
       - run: npm ci
-      - uses: docker/login-action@v3
+      - uses: docker/login-action@v4
         with:
           registry: ghcr.io
           username: ${{ github.actor }}

@@ -51,9 +51,9 @@ async function expectNoViolations(
   const total: Record<string, number> = {};
   const unseen = (): string[] =>
     Object.keys(total).filter((name) => (total[name] ?? 0) < (minimums[name] ?? 1));
-  for (const workers of WORKER_COUNTS) {
-    // Each run uses a new seed, which is printed on failure.
-    const seed = Math.floor(Math.random() * 1e9);
+  const firstSeed = Number(process.env.CHAOS_SEED ?? Math.floor(Math.random() * 1e9));
+  for (const [attempt, workers] of WORKER_COUNTS.entries()) {
+    const seed = firstSeed + attempt;
     const { locks, ttl } = options;
     const command = `npm run chaos -- --locks ${locks} --workers ${String(workers)} --ttl ${String(ttl)} --seed ${String(seed)}`;
     const result = await runChaos({ ...options, seed, workers });

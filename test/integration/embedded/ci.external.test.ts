@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
 import { useDirectory } from '../../support/directory.ts';
@@ -39,17 +39,38 @@ needs(installed('bash')).test('the last lines of a failed CI run name the failed
 });
 
 /** Runs a copy of `.ci/run` whose programs only print their arguments. */
-function runCi(...args: string[]) {
+function runCiWith(env: NodeJS.ProcessEnv, ...args: string[]) {
   cpSync(join(ROOT, '.ci'), directory('.ci'), { recursive: true });
-  for (const program of ['install', 'npm', 'node']) {
-    const script = `#!/bin/sh\necho "ran ${program} $* releases=\${LEASEHOLD_RELEASES:-all}"`;
+  for (const program of ['install', 'npm', 'npx', 'node']) {
+    const script = `#!/bin/sh
+      env | grep -E '^(FUZZ|CHAOS)_SEED='
+      echo "ran ${program} $* releases=\${LEASEHOLD_RELEASES:-all}"
+      [ "$2" != "\${FAILING:-none}" ]`;
     writeFileSync(directory(`.ci/${program}`), script, { mode: 0o755 });
   }
+  const PATH = `${directory('.ci')}:${process.env.PATH ?? ''}`;
   const { status, stdout, stderr } = spawnSync('bash', [directory('.ci/run'), ...args], {
-    env: { PATH: `${directory('.ci')}:${process.env.PATH ?? ''}`, HOME: 'home' },
+    env: { PATH, HOME: 'home', TMPDIR: directory(), ...env },
     encoding: 'utf8',
   });
-  return { status, stderr, commands: stdout.match(/(?<=^ran ).*/gm) ?? [] };
+  const commands: string[] = stdout.match(/(?<=^ran ).*/gm) ?? [];
+  return { status, stdout, stderr, commands };
+}
+
+function runCi(...args: string[]) {
+  return runCiWith({}, ...args);
+}
+
+function listJobs(which: string): string[] {
+  return runCi('--jobs', which).stdout.trim().split('\n');
+}
+
+/** Returns the steps that a run lists in its summary, without those that only prepare for others. */
+function stepsOf(...args: string[]): string[] {
+  const { status, stdout } = runCi(...args);
+  expect(status, args.join(' ')).toBe(0);
+  const steps = stdout.match(/^\S+(?= +\d+:\d\d$)/gm) ?? [];
+  return steps.filter((step) => !['packages', 'build-all', 'total'].includes(step));
 }
 
 needs(installed('bash')).describe('.ci/run --full', () => {
@@ -90,6 +111,48 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     }
   });
 
+  test.each(['mutants', 'sweep'])('the name %s selects all shards of that step', (step) => {
+    const shards = runCi('--full', step).commands.flatMap(
+      (command) => /(?<=--shard )\S+/.exec(command) ?? [],
+    );
+    expect(shards.length).toBeGreaterThan(1);
+    expect(shards).toEqual(shards.map((_, index) => [index + 1, shards.length].join('/')));
+  });
+
+  test('runs each end-to-end file in exactly one part', () => {
+    const { commands } = runCi('--full', 'e2e', 'e2e-full', 'argo-cd');
+    const files = globSync('test/e2e/**/*.test.ts', { cwd: ROOT });
+    const run = commands
+      .filter((command) => command.startsWith('npm run e2e'))
+      .flatMap((command) => {
+        const [selector = ''] = command.split(' ').slice(4);
+        const filter = selector === '--all' ? '' : selector.replace(/^--(.*)/, 'e2e/$1/');
+        const excluded = command.match(/(?<=--exclude )\S+/g) ?? [];
+        return files.filter(
+          (file) => file.includes(filter) && !excluded.some((glob) => matchesGlob(file, glob)),
+        );
+      });
+    expect(run.sort()).toEqual(files.sort());
+  });
+
+  test.each([
+    ['', '100000'],
+    ['2701020000', '2701020000'],
+  ])('with LEASEHOLD_TEST_SEED="%s", prints the seed %s and passes it on', (given, seed) => {
+    const { stdout } = runCiWith({ LEASEHOLD_TEST_SEED: given }, '--full');
+    const prefixes = ['LEASEHOLD_TEST_SEED=', 'FUZZ_SEED=', 'CHAOS_SEED=', '--seed '];
+    expect(new Set(stdout.match(/(\w+_SEED=|--seed )\S+/g))).toEqual(
+      new Set(prefixes.map((prefix) => prefix + seed)),
+    );
+  });
+
+  test('rejects a seed that is not a number', () => {
+    expect(runCiWith({ LEASEHOLD_TEST_SEED: 'today' }, '--full')).toMatchObject({
+      status: 64,
+      commands: [],
+    });
+  });
+
   test('runs all steps for the ledger', () => {
     const { commands } = runCi('--full');
     expect(commands).toContain('npm run soak releases=all');
@@ -98,9 +161,46 @@ needs(installed('bash')).describe('.ci/run --full', () => {
 
   test('rejects an unknown step before it runs any, and lists the steps', () => {
     const { stderr, ...result } = runCi('--full', 'soak', 'mutant');
-    expect(result).toEqual({ status: 64, commands: [] });
+    expect(result).toEqual({ status: 64, stdout: '', commands: [] });
     expect(stderr).toMatch(/no step "mutant".*Steps: .*mutants/s);
   });
+});
+
+needs(installed('bash')).describe('.ci/run --job', () => {
+  test('each step of the full tier, except the ledger, runs in exactly one job', () => {
+    const steps = listJobs('all').flatMap((job) => stepsOf('--job', job));
+    expect([...steps, 'ledger'].sort()).toEqual(stepsOf('--full').sort());
+  });
+
+  test('the nightly jobs leave out only the older releases and the exhaustive searches', () => {
+    const nightly = listJobs('nightly');
+    const steps = listJobs('all')
+      .filter((job) => !nightly.includes(job))
+      .flatMap((job) => stepsOf('--job', job));
+    expect(new Set(steps.map((step) => step.replace(/:.*/, '')))).toEqual(
+      new Set(['older-releases', 'e2e-first-release', 'explore-full', 'sweep', 'mutants']),
+    );
+  });
+
+  test('a job on real nodes first installs the packages, and builds Helm and the releases', () => {
+    expect(runCi('--job', 'e2e-release').commands).toEqual([
+      'node scripts/install-missing.js releases=all',
+      'install home/.cache/leasehold/conda --full releases=newest',
+      'npm run test:cluster -- --build-only releases=all',
+      'npm run e2e -- --release releases=all',
+    ]);
+  });
+
+  test.each(['mutants-1', 'mutants-2'])('%s fails if its step fails', (job) => {
+    expect(runCiWith({ FAILING: 'mutants' }, '--job', job).status).toBe(1);
+  });
+
+  test.each(['--job', '--job ', '--job mutant', '--job soak chaos', '--jobs daily'])(
+    'rejects "%s" before it runs a step',
+    (words) => {
+      expect(runCi(...words.split(' '))).toMatchObject({ status: 64, stdout: '' });
+    },
+  );
 });
 
 test('--exclude also applies to a project that has exclusions of its own', () => {

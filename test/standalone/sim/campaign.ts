@@ -13,11 +13,14 @@ export interface CampaignOptions {
   readonly minutes: number;
   readonly scenario: string | undefined;
   readonly workers: number;
+  /** If true, no new seed starts after a failure. */
+  readonly bail: boolean;
+  /** Receives each failure at once. The campaign does not keep them, because their timelines are large. */
+  readonly onFailure: (failure: Failure) => void;
 }
 
 export interface Outcome {
   readonly tally: Tally;
-  readonly failure: Failure | undefined;
   readonly seconds: number;
 }
 
@@ -27,24 +30,25 @@ export interface Job {
   readonly scenario: string | undefined;
 }
 
-/** Runs consecutive seeds until a limit is reached or a seed fails. */
+/** Runs consecutive seeds until a limit is reached. */
 export async function campaign(options: CampaignOptions): Promise<Outcome> {
-  const { first, seeds, operations, minutes, scenario, workers } = options;
+  const { first, seeds, operations, minutes, scenario, workers, bail, onFailure } = options;
   const startedAt = performance.now();
   let tally = EMPTY_TALLY;
-  let failure: Failure | undefined;
+  let isStopped = false;
   let next = first;
   const nextJob = (): Job | undefined => {
     const late = performance.now() - startedAt > minutes * 60_000;
-    if (failure || late || next >= first + seeds || tally.operations >= operations)
+    if (isStopped || late || next >= first + seeds || tally.operations >= operations)
       return undefined;
     next += 1;
     return { seed: next - 1, scenario };
   };
   const onResult = (run: Run): void => {
     tally = sum(tally, run.tally);
-    // If several seeds fail concurrently, report the lowest, so that the result is deterministic.
-    if (run.failure && run.failure.seed < (failure?.seed ?? Infinity)) ({ failure } = run);
+    if (!run.failure) return;
+    isStopped = bail;
+    onFailure(run.failure);
   };
   const { stackTraceLimit } = Error;
   if (seeds === 1) traceTimers();
@@ -58,5 +62,5 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
     await runInThreads(new URL('./worker.ts', import.meta.url), workers, { nextJob, onResult });
   }
   Error.stackTraceLimit = stackTraceLimit;
-  return { tally, failure, seconds: (performance.now() - startedAt) / 1_000 };
+  return { tally, seconds: (performance.now() - startedAt) / 1_000 };
 }

@@ -47,6 +47,20 @@ export function renderFailure(failure: Failure, maxLines: number): string {
     headlineOf(failure),
     `seed      ${String(seed)}`,
     `scenario  ${scenario}`,
-    `replay    npm run sim -- --seed ${String(seed)} --scenario ${scenario}`,
+    `replay    ${replayCommand(failure)}`,
   ].join('\n');
+}
+
+export type FailedSeed = Pick<Failure, 'seed' | 'scenario' | 'invariant'>;
+
+/** Lists the failed seeds in ascending order, each with the command that replays it. */
+export function renderFailedSeeds(failed: readonly FailedSeed[]): string {
+  const lines = failed
+    .toSorted((a, b) => a.seed - b.seed)
+    .map((one) => `  ${(one.invariant ?? 'error').padEnd(30)} ${replayCommand(one)}`);
+  return [`${'failed seeds'.padEnd(32)} ${String(failed.length)}`, ...lines].join('\n');
+}
+
+function replayCommand({ seed, scenario }: FailedSeed): string {
+  return `npm run sim -- --seed ${String(seed)} --scenario ${scenario}`;
 }

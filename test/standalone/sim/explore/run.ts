@@ -55,14 +55,22 @@ async function explore(
   maxDeviations: number,
   workers: number,
 ): Promise<number> {
+  const exitCodes = new Map<ProgramName, number>();
   for (const name of names) {
     const startedAt = performance.now();
     const { schedules, failure } = await searchInParallel(name, maxDeviations, workers);
-    if (failure) return report(name, failure.schedule, failure);
+    if (failure) {
+      exitCodes.set(name, report(name, failure.schedule, failure));
+      continue;
+    }
     const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
     console.log(
       `${name.padEnd(16)} ${String(schedules).padStart(7)} schedules ${seconds.padStart(7)} s`,
     );
+  }
+  if (exitCodes.size > 0) {
+    console.log(`failed programs: ${[...exitCodes.keys()].join(', ')}`);
+    return Math.min(...exitCodes.values());
   }
   console.log(`no violation with --deviations ${String(maxDeviations)}`);
   return 0;

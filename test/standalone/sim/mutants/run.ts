@@ -4,19 +4,21 @@
  * exits with 1 if a seed or test that detected a mutant fails on the unchanged code.
  */
 import { parseArgs } from 'node:util';
+import { shardOf } from '../../../support/shard.ts';
 import { PROGRAMS, type ProgramName } from '../explore/programs.ts';
 import { search } from '../explore/search.ts';
 import { simulate } from '../simulate.ts';
 import type { Evidence, Mutant } from './mutant.ts';
-import { MUTANTS } from './rules/index.ts';
+import { MUTANTS, mutantNamed } from './rules/index.ts';
 import { type Verdict, WorkingCopy } from './trial.ts';
 
-const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>]
+const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>] [--shard <i/n>]
 
 Removes one safety rule at a time from the code, and checks that the simulator
 or a test detects it. Runs all mutants, or only the named ones.
 
   --workers <n>     number of concurrent mutants (default 2)
+  --shard <i/n>     run only part i of n
 `;
 
 interface Tried {
@@ -28,19 +30,14 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     workers: { type: 'string', default: '2' },
+    shard: { type: 'string', default: '1/1' },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
 
-const chosen = positionals.length === 0 ? MUTANTS : positionals.map(named);
+const chosen = positionals.length === 0 ? MUTANTS : positionals.map(mutantNamed);
 if (values.help) process.stdout.write(usage);
-else await main(chosen, Number(values.workers));
-
-function named(name: string): Mutant {
-  const mutant = MUTANTS.find((one) => one.name === name);
-  if (!mutant) throw new Error(`no mutant ${name}`);
-  return mutant;
-}
+else await main(shardOf(chosen, values.shard), Number(values.workers));
 
 async function main(mutants: readonly Mutant[], workers: number): Promise<void> {
   const startedAt = performance.now();

@@ -43,6 +43,12 @@ export class WorkingCopy implements Disposable {
     return { ...finding, seconds: (performance.now() - startedAt) / 1_000 };
   }
 
+  /** Runs Node on the code with a mutant, and restores the code. */
+  async runNode(mutant: Mutant, args: readonly string[]): ReturnType<typeof run> {
+    using _ = this.#overwrite(mutate(mutant, this.#directory).files);
+    return await run(this.#directory, args);
+  }
+
   /** Runs the tests on the unchanged code. Returns the failure, or undefined if all pass. */
   async failureOf(files: readonly string[]): Promise<string | undefined> {
     const found = await test(this.#directory, files);
@@ -54,16 +60,22 @@ export class WorkingCopy implements Disposable {
     rmSync(this.#directory, { recursive: true });
   }
 
+  /** Replaces files until the result is disposed of. */
+  #overwrite(files: ReadonlyMap<string, string>): Disposable {
+    using restore = new DisposableStack();
+    for (const [file, code] of files) {
+      const path = join(this.#directory, file);
+      restore.adopt(readFileSync(path), (original) => writeFileSync(path, original));
+      writeFileSync(path, code);
+    }
+    return restore.move();
+  }
+
   async #detect(mutant: Mutant): Promise<Finding> {
     const directory = this.#directory;
     const { files, problems } = mutate(mutant, directory);
     if (problems.length > 0) return { kind: 'failed', why: `does not fit: ${problems.join('\n')}` };
-    using restore = new DisposableStack();
-    for (const [file, code] of files) {
-      const path = join(directory, file);
-      restore.adopt(readFileSync(path), (original) => writeFileSync(path, original));
-      writeFileSync(path, code);
-    }
+    using _ = this.#overwrite(files);
     const { shownBy } = mutant;
     if ('program' in shownBy) return await explore(directory, shownBy.program);
     if ('scenario' in shownBy) return await simulate(directory, shownBy);
@@ -93,7 +105,7 @@ async function simulate(
     const { status, output } = await run(directory, [
       'test/standalone/sim/run.ts',
       ...['--scenario', scenario, '--seed', String(next), '--seeds', String(seeds)],
-      ...['--lines', '1'],
+      ...['--lines', '1', '--bail'],
     ]);
     if (status === 0) break;
     const [, by] = VIOLATION.exec(output) ?? [];

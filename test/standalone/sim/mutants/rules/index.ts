@@ -48,3 +48,9 @@ export const MUTANTS: readonly Mutant[] = [
   repair,
   lockServers,
 ].flatMap((rules) => Object.entries(rules).map(([name, mutant]) => ({ name, ...mutant })));
+
+export function mutantNamed(name: string): Mutant {
+  const mutant = MUTANTS.find((one) => one.name === name);
+  if (!mutant) throw new Error(`no mutant ${name}`);
+  return mutant;
+}

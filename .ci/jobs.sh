@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Divides the steps of the full tier into jobs, which run on separate machines.
+# A job must end within 90 minutes on two 2 GHz cores with empty caches. Building the servers takes up to 30 of them.
+all_jobs=()
+nightly_jobs=()
+declare -A steps_of=()
+
+# job nightly|weekly NAME STEP...: the weekly run and a release include the nightly jobs.
+# shellcheck disable=SC2034
+job() {
+  all_jobs+=("$2")
+  if [ "$1" = nightly ]; then nightly_jobs+=("$2"); fi
+  steps_of[$2]=${*:3}
+}
+
+job nightly standalone demo sim explore test test-long check compare
+job nightly cluster build-cluster build-node build-image cluster clients package-check e2e
+job nightly cluster-long expiry repeats guard-reinstall neighbours replicas
+job nightly interop other-clients released-clients hosts
+job nightly chaos chaos chaos-replicated restore
+job nightly soak soak
+job nightly sim-full sim-full
+job nightly sim-faults sim-availability sim-outages sim-deaths sim-finalizers sim-failovers survival
+job nightly sim-queues sim-busy sim-full-queue sim-crowd sim-extending sim-stalled properties
+job nightly compare-full compare-full
+job nightly e2e-features e2e-full:features
+job nightly e2e-node-failures e2e-full:node-failures
+job nightly e2e-release e2e-full:release
+job nightly argo-cd argo-cd
+job nightly kubernetes-1.30 kubernetes-1.30 e2e-1.30
+job weekly older-releases older-releases e2e-first-release
+job weekly explore-full explore-full
+job weekly sweep-1 sweep:1
+job weekly sweep-2 sweep:2
+job weekly mutants-1 mutants:1
+job weekly mutants-2 mutants:2

@@ -1,0 +1,20 @@
+// @module-tag long
+import { expect, it } from 'vitest';
+import { renderFailure } from './report.ts';
+import { simulate } from './simulate.ts';
+
+/** Seeds that have found a defect. See "Seeds" in CONTRIBUTING.md. */
+const FAILED_SEEDS = [
+  {
+    seed: 245516921,
+    scenario: 'servers',
+    rule: 'a pause of the process does not count as latency',
+  },
+];
+
+for (const { seed, scenario, rule } of FAILED_SEEDS) {
+  it(`${scenario}, seed ${String(seed)}: ${rule}`, async () => {
+    const { failure } = await simulate(seed, scenario);
+    expect(failure && renderFailure(failure, 200)).toBeUndefined();
+  });
+}
