@@ -2,18 +2,18 @@
  * `npm run bench -- NAME` runs a benchmark on a real API server. It prints a table of the results and their limits,
  * followed by one line of JSON.
  */
-import { print, type Figure } from './report.ts';
+import { print, type Figure } from './support/report.ts';
 
 type Load = () => Promise<{ measure: () => Promise<Figure[]> }>;
 
 const benches: Record<string, readonly [about: string, load: Load]> = {
   cycle: [
     'an uncontended lock, compared with a bare CREATE and DELETE',
-    () => import('./cycle.ts'),
+    () => import('./overhead/cycle.ts'),
   ],
   handoff: [
     'a handover between two processes, compared with a bare PUT',
-    () => import('./handoff.ts'),
+    () => import('./overhead/handoff.ts'),
   ],
   contended: [
     'one lock that up to 64 processes request; further arguments select scenarios; with --remote, 5 ms away from an etcd that syncs',
@@ -29,7 +29,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
   ],
   primitives: [
     'each primitive compared with Apache Curator, Redis and PostgreSQL (needs them, a JDK and Maven)',
-    () => import('./primitives.ts'),
+    () => import('./primitives/measure.ts'),
   ],
   server: [
     'the lock server compared with Redis, PostgreSQL, Curator and etcd (needs them, a JDK and Maven); further arguments select scenarios',
@@ -37,7 +37,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
   ],
   recovery: [
     'recovery after a holder is killed, compared with PostgreSQL, client-go and redlock (needs PostgreSQL and Redis)',
-    () => import('./recovery.ts'),
+    () => import('./recovery/measure.ts'),
   ],
   failover: [
     'each holder and each failure on two real nodes, compared with PostgreSQL, client-go and redlock; with --against VERSION, the supervisor and the sidecar compared with a release (needs Linux, root, PostgreSQL, Redis, Python, a JDK and Maven)',
@@ -53,7 +53,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
   ],
   pods: [
     'a rolling update and the death of a lock server, on a real node (needs Linux and root)',
-    () => import('./pods.ts'),
+    () => import('./pods/measure.ts'),
   ],
   'pod-locks': [
     'Pod locks with up to 5,000 gated Pods; with --node, the gap between Jobs on a real node (needs Linux and root)',
@@ -63,23 +63,26 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'the clients compared with plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
     () => import('./sidecar/measure.ts'),
   ],
-  guard: ['the latency that the guard adds to a write', () => import('./guard.ts')],
-  start: ['load time, memory and connections of the built package', () => import('./start.ts')],
+  guard: ['the latency that the guard adds to a write', () => import('./guard/measure.ts')],
+  start: [
+    'load time, memory and connections of the built package',
+    () => import('./start/measure.ts'),
+  ],
   dashboard: [
     'the page of `leasehold dashboard` with 10,000 locks (needs Chromium)',
-    () => import('./dashboard.ts'),
+    () => import('./cli/dashboard.ts'),
   ],
-  operator: ['`leasehold operator` with 10,000 locks', () => import('./operator.ts')],
+  operator: ['`leasehold operator` with 10,000 locks', () => import('./operator/measure.ts')],
   'large-cluster': [
     'the operator with 3,000 and 30,000 Pods, and the admission policies; further arguments set the numbers of Pods',
     () => import('./large-cluster/measure.ts'),
   ],
-  ls: ['`leasehold ls` of 10,000 Leases', () => import('./ls.ts')],
-  embedded: ['how fast the embedded API server starts', () => import('./embedded.ts')],
-  sizing: ['the storage that sessions and locks use in etcd', () => import('./sizing.ts')],
+  ls: ['`leasehold ls` of 10,000 Leases', () => import('./cli/ls.ts')],
+  embedded: ['how fast the embedded API server starts', () => import('./embedded/measure.ts')],
+  sizing: ['the storage that sessions and locks use in etcd', () => import('./capacity/sizing.ts')],
   fleet: [
     'the load of thousands of clients on API servers and etcd (takes 35 minutes)',
-    () => import('./fleet.ts'),
+    () => import('./capacity/fleet.ts'),
   ],
 };
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease } from '../../src/protocol/lease.ts';
-import { BareClient, handover, lockLease, queued } from '../bare.ts';
-import { turnMilliseconds } from '../player.ts';
+import { BareClient, handover, lockLease, queued } from '../support/bare-client.ts';
+import { turnMilliseconds } from '../primitives/driver.ts';
 import { monotonic } from '../../harness/util/statistics.ts';
 import { serve } from '../../harness/process/worker.ts';
 

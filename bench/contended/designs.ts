@@ -1,6 +1,6 @@
-import { turnMilliseconds } from '../player.ts';
-import type { Figure } from '../report.ts';
-import { Site } from '../site.ts';
+import { turnMilliseconds } from '../primitives/driver.ts';
+import type { Figure } from '../support/report.ts';
+import { Testbed } from '../support/testbed.ts';
 import type { Design } from './prototype-worker.ts';
 import { figuresOf, sample } from './sample.ts';
 
@@ -17,13 +17,13 @@ const scenarios: readonly (readonly [Design, holdMs: number])[] = [
 
 /** Compares prototypes of the queue, with 32 processes on one lock. */
 export async function measure(): Promise<Figure[]> {
-  await using site = await Site.open();
+  await using testbed = await Testbed.open();
   const workers = await Promise.all(
-    Array.from({ length: processes }, () => site.worker('contended/prototype-worker.ts')),
+    Array.from({ length: processes }, () => testbed.worker('contended/prototype-worker.ts')),
   );
   const run = async (design: Design, holdMs: number) => {
     await Promise.all(workers.map((worker) => worker.call('use', design)));
-    return sample(site, workers, { callers: 1, holdMs: [holdMs, holdMs], maxPauseMs: 0 });
+    return sample(testbed, workers, { callers: 1, holdMs: [holdMs, holdMs], maxPauseMs: 0 });
   };
   // Warm-up run, not counted: at first all processes are busy with JIT compilation.
   await run('watch', turnMilliseconds);

@@ -1,9 +1,9 @@
 import { parseArgs } from 'node:util';
 import type { Worker } from '../../harness/process/worker.ts';
 import { sum } from '../../harness/util/statistics.ts';
-import { turnMilliseconds } from '../player.ts';
-import type { Figure } from '../report.ts';
-import { Site } from '../site.ts';
+import { turnMilliseconds } from '../primitives/driver.ts';
+import type { Figure } from '../support/report.ts';
+import { Testbed } from '../support/testbed.ts';
 import { figuresOf, meanOf, sample, window, windowMilliseconds, type Sample } from './sample.ts';
 import type { Workload } from './workload.ts';
 
@@ -63,16 +63,16 @@ export async function measure(): Promise<Figure[]> {
     samples: new Array<Sample>(),
     baselines: new Array<number>(),
   }));
-  await using site = await (values.remote ? Site.openDurable() : Site.open());
-  if (values.remote) await site.addLatency(remoteRoundTripMilliseconds);
-  const workers = await startWorkers(site, Math.max(...results.map((one) => one.processes)));
-  const writer = await site.worker('contended/baseline-worker.ts');
-  const watcher = await site.worker('contended/baseline-worker.ts');
+  await using testbed = await (values.remote ? Testbed.openDurable() : Testbed.open());
+  if (values.remote) await testbed.addLatency(remoteRoundTripMilliseconds);
+  const workers = await startWorkers(testbed, Math.max(...results.map((one) => one.processes)));
+  const writer = await testbed.worker('contended/baseline-worker.ts');
+  const watcher = await testbed.worker('contended/baseline-worker.ts');
   // Warm-up run, not counted: at first all processes are busy with JIT compilation.
-  await sample(site, workers, steady);
+  await sample(testbed, workers, steady);
   // Run forwards and then backwards, so that changes in the machine's load affect all scenarios equally.
   for (const { processes, workload, samples, baselines } of [...results, ...results.toReversed()]) {
-    samples.push(await sample(site, workers.slice(0, processes), workload));
+    samples.push(await sample(testbed, workers.slice(0, processes), workload));
     if (workload !== steady) continue;
     const lock = `least-${String(processes)}-${String(baselines.length)}`;
     await watcher.call('watch', [lock, processes]);
@@ -101,9 +101,9 @@ function choose(names: readonly string[]): readonly Scenario[] {
   return scenarios.filter(({ name }) => names.length === 0 || names.includes(name));
 }
 
-async function startWorkers(site: Site, length: number): Promise<Worker[]> {
+async function startWorkers(testbed: Testbed, length: number): Promise<Worker[]> {
   const workers = await Promise.all(
-    Array.from({ length }, () => site.worker('contended/library-worker.ts')),
+    Array.from({ length }, () => testbed.worker('contended/library-worker.ts')),
   );
   await Promise.all(workers.map((worker) => worker.call('ready')));
   return workers;

@@ -9,7 +9,7 @@ import { LineSplitter } from '../../src/kube/transport/line-splitter.ts';
 import { formatEntry } from '../../src/protocol/entry.ts';
 import { versionOf, type Lease } from '../../src/protocol/lease.ts';
 import { parseRecord, QUEUE_PREFIX } from '../../src/protocol/record.ts';
-import { BareClient, entry, lockLease } from '../bare.ts';
+import { BareClient, entry, lockLease } from '../support/bare-client.ts';
 import { runCallers, type Run } from './workload.ts';
 
 /**

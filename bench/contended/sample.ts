@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RequestCounts } from '../../harness/cluster/metrics.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { jainIndex, monotonic, sum } from '../../harness/util/statistics.ts';
-import { bytesReadBy } from '../proc.ts';
-import type { Figure } from '../report.ts';
-import { valueIn } from '../server-use.ts';
-import type { Site } from '../site.ts';
+import { bytesReadBy } from '../support/process-usage.ts';
+import type { Figure } from '../support/report.ts';
+import { valueIn } from '../support/server-usage.ts';
+import type { Testbed } from '../support/testbed.ts';
 import type { Turn, Workload } from './workload.ts';
 
 const minWarmUpMilliseconds = 3_000;
@@ -39,16 +39,16 @@ export function window(processes = 1): [from: number, until: number] {
 
 /** Lets the workers compete for a new lock, and measures the time after the warm-up. */
 export async function sample(
-  site: Site,
+  testbed: Testbed,
   workers: readonly Worker[],
   workload: Workload,
 ): Promise<Sample> {
   const [from, until] = window(workers.length);
   const run = { ...workload, lock: `busy-${randomUUID().slice(0, 8)}`, until };
   const [before, after, sessionWrites, all] = await Promise.all([
-    usageAt(from, site, workers),
-    usageAt(until, site, workers),
-    countSessionWrites(site, from, until),
+    usageAt(from, testbed, workers),
+    usageAt(until, testbed, workers),
+    countSessionWrites(testbed, from, until),
     Promise.all(workers.map((worker) => worker.call<Turn[]>('contend', run))),
   ]);
   const byProcess = all.map((own) => own.filter(({ at }) => at >= from && at < until));
@@ -87,21 +87,21 @@ export function figuresOf(suffix: string, about: string, samples: readonly Sampl
   }));
 }
 
-async function usageAt(moment: number, site: Site, workers: readonly Worker[]) {
+async function usageAt(moment: number, testbed: Testbed, workers: readonly Worker[]) {
   await sleep(moment - monotonic());
   const bytes = sum(workers.map(({ pid }) => bytesReadBy(pid)));
-  const metrics = await site.cluster.metrics();
+  const metrics = await testbed.cluster.metrics();
   const cpuSeconds = valueIn(metrics, 'process_cpu_seconds_total');
   return { bytes, cpuSeconds, requests: RequestCounts.parse(metrics) };
 }
 
 /** The metrics of the API server do not distinguish these writes from those of the lock. */
-async function countSessionWrites(site: Site, from: number, until: number): Promise<number> {
-  const leases = `/apis/coordination.k8s.io/v1/namespaces/${site.namespace}/leases`;
+async function countSessionWrites(testbed: Testbed, from: number, until: number): Promise<number> {
+  const leases = `/apis/coordination.k8s.io/v1/namespaces/${testbed.namespace}/leases`;
   const seconds = String(Math.ceil((until - monotonic()) / 1_000));
   const path = `${leases}?labelSelector=leasehold.dev/role%3Dsession&timeoutSeconds=${seconds}`;
   let count = 0;
-  for await (const _ of await site.cluster.watch(path, new AbortController().signal)) {
+  for await (const _ of await testbed.cluster.watch(path, new AbortController().signal)) {
     if (monotonic() >= from && monotonic() < until) count += 1;
   }
   return count;

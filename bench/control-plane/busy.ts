@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { renderKubeconfig } from '../../harness/cluster/kubeconfig.ts';
 import { type Cluster, startCluster } from '../../harness/cluster/server.ts';
 import { Worker } from '../../harness/process/worker.ts';
-import { build } from '../build.ts';
-import type { Figure } from '../report.ts';
+import { build } from '../support/build.ts';
+import type { Figure } from '../support/report.ts';
 import type { Retained } from './busy-worker.ts';
 import { LoadBalancer } from './load-balancer.ts';
 

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../harness/cluster/server.ts';
 import { sum } from '../../harness/util/statistics.ts';
 import { AuditLog } from '../pod-locks/audit-log.ts';
-import type { Figure } from '../report.ts';
-import { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import { Testbed } from '../support/testbed.ts';
 
 const CLIENTS = 1_000;
 const PROCESSES = 2;
@@ -24,15 +24,18 @@ export async function fleetOutage(): Promise<Figure[]> {
     servingKey: 'rsa',
     apiServerArguments: audit.apiServerArguments,
   });
-  await using site = await Site.on(cluster);
+  await using testbed = await Testbed.on(cluster);
   const workers = await Promise.all(
-    Array.from({ length: PROCESSES }, () => site.worker('fleet-worker.ts')),
+    Array.from({ length: PROCESSES }, () => testbed.worker('capacity/fleet-worker.ts')),
   );
   const callAll = <T>(name: string, argument?: unknown): Promise<T[]> =>
     Promise.all(workers.map((worker) => worker.call<T>(name, argument)));
   /** Returns the number of requests in each second since then. The audit log has a watch only when it has ended. */
   const ratesSince = async (since: number): Promise<number[]> => {
-    const requests = await audit.requestsOf(`system:serviceaccount:${site.namespace}:bench`, since);
+    const requests = await audit.requestsOf(
+      `system:serviceaccount:${testbed.namespace}:bench`,
+      since,
+    );
     const seconds = Map.groupBy(requests, (one) => one.requestReceivedTimestamp.split('.')[0]);
     return [...seconds.values()].map(({ length }) => length);
   };

@@ -1,5 +1,5 @@
 import { findElector } from '../../harness/cluster/binaries.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { brownouts } from './brownout/measure.ts';
 import { BUSY_SCENARIOS, busyOutages } from './busy.ts';
 import { fleetOutage } from './fleet.ts';

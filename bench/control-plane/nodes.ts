@@ -2,7 +2,7 @@ import { ELECTION, LOCK, withTtl } from '../../harness/pods/holders/kinds.ts';
 import { figuresOf, type Ratio, samplesOf } from '../failover/cells.ts';
 import { onTwoNodes } from '../failover/cluster.ts';
 import { killsInOutage, signalFailures } from '../failover/failures.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 
 const SAMPLES = 15;
 /** Longer than the default TTL, and than the term of the operator. */

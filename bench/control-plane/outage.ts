@@ -5,7 +5,7 @@ import { CLEAR, FaultProxy } from '../../harness/cluster/fault-proxy.ts';
 import { renderKubeconfig } from '../../harness/cluster/kubeconfig.ts';
 import { type Cluster, startCluster } from '../../harness/cluster/server.ts';
 import { eventually } from '../../harness/process/program.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { Holders, type Kind, KINDS } from './holders.ts';
 
 const HOLDERS = 20;

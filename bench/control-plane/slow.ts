@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../harness/cluster/server.ts';
 import { SlowWebhook } from '../../harness/cluster/slow-webhook.ts';
 import { sum } from '../../harness/util/statistics.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { Holders, KINDS } from './holders.ts';
 
 const HOLDERS = 3;

@@ -1,6 +1,6 @@
 import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { monotonic, sum } from '../../harness/util/statistics.ts';
-import { valueIn } from '../server-use.ts';
+import { valueIn } from '../support/server-usage.ts';
 import { LOCK, type Completion } from './scenarios.ts';
 
 export const MEANINGS = {

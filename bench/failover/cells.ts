@@ -1,5 +1,5 @@
 import { median } from '../../harness/util/statistics.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import type { Sample } from './failures.ts';
 
 /** The ratio between two cells of the table, with its optional limit. */

@@ -5,7 +5,7 @@ import { checkPeers } from '../../harness/databases/programs.ts';
 import { startRedis } from '../../harness/databases/redis.ts';
 import type { TwoNodes } from '../../harness/pods/two-nodes.ts';
 import { World } from '../../harness/pods/world.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { figuresOf, type Ratio, samplesOf } from './cells.ts';
 import { onTwoNodes } from './cluster.ts';
 import { nodeLoss, type Sample, signalFailures } from './failures.ts';

@@ -7,10 +7,10 @@ import { median, monotonic } from '../../harness/util/statistics.ts';
 import { collectionPath } from '../../src/kube/lease/lease-list.ts';
 import { ELECTION } from '../../src/operator/run-operator.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
-import { build } from '../build.ts';
+import { build } from '../support/build.ts';
 import { PodQueue } from '../pod-locks/pod-queue.ts';
-import { memoryOf, processorTimeOf } from '../proc.ts';
-import type { Figure } from '../report.ts';
+import { memoryOf, processorTimeOf } from '../support/process-usage.ts';
+import type { Figure } from '../support/report.ts';
 import { applicationPod } from './application-pod.ts';
 import { Population } from './population.ts';
 import { Replica } from './replica.ts';
@@ -22,7 +22,7 @@ const creations = 200;
 /** Long enough for the first reconcile of all locks, and then for several of the operator's periodic scans. */
 const idleMilliseconds = 6_000;
 
-interface Site {
+interface Testbed {
   readonly cluster: Cluster;
   /** With the permissions that the chart gives the operator. */
   readonly kubeconfig: string;
@@ -43,7 +43,7 @@ export async function measure(): Promise<Figure[]> {
   const population = await Population.create(cluster, queue.path);
   await install(cluster);
   const { kubeconfig } = await podOf(cluster, home, 'operator', 'leasehold-operator');
-  const site = { cluster, kubeconfig, queue };
+  const testbed = { cluster, kubeconfig, queue };
   const figures: Figure[] = [
     { name: 'podBytes', value: population.podBytes, meaning: 'one Pod as JSON' },
     await policyCost(cluster, queue.path),
@@ -51,7 +51,7 @@ export async function measure(): Promise<Figure[]> {
   let emptyHandoverMs: number | undefined;
   for (const pods of [0, ...(given.length > 0 ? given : [3_000, 30_000])]) {
     await population.growTo(pods);
-    const result = await operate(site);
+    const result = await operate(testbed);
     emptyHandoverMs ??= result.handoverMs;
     figures.push(...figuresOf(pods, result, emptyHandoverMs));
   }
@@ -97,7 +97,7 @@ interface Result {
   readonly memory: number;
 }
 
-async function operate({ cluster, kubeconfig, queue }: Site): Promise<Result> {
+async function operate({ cluster, kubeconfig, queue }: Testbed): Promise<Result> {
   await queue.fill(warmUp + handovers + 2);
   await using leader = await Replica.start(kubeconfig, home);
   await using standby = await Replica.start(kubeconfig, home);

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonic } from '../../harness/util/statistics.ts';
-import { spawnOperator } from '../operator-process.ts';
+import { spawnOperator } from '../operator/spawn.ts';
 
 const pollMilliseconds = 50;
 

@@ -1,7 +1,7 @@
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { jainIndex, median, monotonic, sum } from '../../harness/util/statistics.ts';
-import { startTeams, alternatingOrder, rivals, type Contestant } from '../teams.ts';
+import { startDrivers, alternatingOrder, peerSystems, type System } from '../primitives/systems.ts';
 import { Servers } from './servers.ts';
 
 const processes = 32;
@@ -11,28 +11,33 @@ const leadMilliseconds = 500;
 const windowMilliseconds = 4_000;
 
 /** Measures one contended lock with 32 processes. Each process repeatedly acquires the lock and holds it for 5 ms. */
-export async function contended(site: Site): Promise<Figure[]> {
+export async function contended(testbed: Testbed): Promise<Figure[]> {
   await using cleanup = new AsyncDisposableStack();
-  const servers = cleanup.use(await Servers.start(site, 'contended', 2));
-  const teams = await startTeams(cleanup, processes, () => servers.worker('player.ts'), ...rivals);
-  const turns = new Map<Contestant, number[][]>();
+  const servers = cleanup.use(await Servers.start(testbed, 'contended', 2));
+  const driversBySystem = await startDrivers(
+    cleanup,
+    processes,
+    () => servers.worker('library-driver.ts'),
+    ...peerSystems,
+  );
+  const turns = new Map<System, number[][]>();
   for (let round = 0; round < rounds; round += 1) {
-    for (const [name, team] of alternatingOrder(teams, round)) {
+    for (const [name, drivers] of alternatingOrder(driversBySystem, round)) {
       const from = monotonic() + leadMilliseconds;
       const until = from + windowMilliseconds;
       const had = await Promise.all(
-        team.map((player) => player.call('contend', ['mutex', from, until])),
+        drivers.map((driver) => driver.call('contend', ['mutex', from, until])),
       );
       if (round > 0) turns.set(name, [...(turns.get(name) ?? []), had]);
     }
   }
-  const rate = (name: Contestant): number =>
+  const rate = (name: System): number =>
     (median((turns.get(name) ?? []).map(sum)) / windowMilliseconds) * 1_000;
-  const jain = (name: Contestant): number => median((turns.get(name) ?? []).map(jainIndex));
-  const formatRate = (name: Contestant): string =>
+  const jain = (name: System): number => median((turns.get(name) ?? []).map(jainIndex));
+  const formatRate = (name: System): string =>
     `${rate(name).toFixed(0)} (Jain ${jain(name).toFixed(3)})`;
   return [
-    ...rivals.map((peer) => ({
+    ...peerSystems.map((peer) => ({
       name: `turns32/${peer}`,
       value: rate('leasehold') / rate(peer),
       atLeast: peer === 'postgres' ? 0.74 : 1,

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { median } from '../../harness/util/statistics.ts';
-import { newestRelease } from '../newest-release.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import { newestRelease } from '../support/newest-release.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import type { Call } from './cpu-worker.ts';
 import { Servers } from './servers.ts';
 
@@ -12,10 +12,10 @@ const warmUpRounds = 3;
 const durationMs = 700;
 
 /** Compares the client's CPU time for a free lock with that of the newest release. Both use one server, in turns. */
-export async function cpu(site: Site): Promise<Figure[]> {
+export async function cpu(testbed: Testbed): Promise<Figure[]> {
   const release = await newestRelease();
   const builds = [join(import.meta.dirname, '../..'), release.directory];
-  await using servers = await Servers.start(site, 'cpu', 1);
+  await using servers = await Servers.start(testbed, 'cpu', 1);
   const workers = await Promise.all(
     builds.map((build) => servers.worker('cpu-worker.ts', { LEASEHOLD_BENCH_BUILD: build })),
   );

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { memoryOf } from '../proc.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import { memoryOf } from '../support/process-usage.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { sum } from '../../harness/util/statistics.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { startRedisTls } from './redis-tls.ts';
@@ -17,8 +17,8 @@ const windowMilliseconds = 30_000;
 const settledMilliseconds = 5_000;
 
 /** Measures memory usage and API server load while 100 clients of 3 servers hold 100,000 locks. */
-export async function crowd(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'crowd', 3);
+export async function crowd(testbed: Testbed): Promise<Figure[]> {
+  await using servers = await Servers.start(testbed, 'crowd', 3);
   const { server: redis, authority } = await startRedisTls();
   await using _ = redis;
   const environment = { PEER_AUTHORITY: authority };
@@ -48,7 +48,7 @@ export async function crowd(site: Site): Promise<Figure[]> {
   const before = await own();
   await callAll(ours, 'hold', locksOfClient);
   const holding = await own();
-  const requests = await requestsASecond(site);
+  const requests = await requestsASecond(testbed);
   await callAll(ours, 'wait', locksOfClient);
   const waiting = await own();
   const held = growthPerLock(before, holding);
@@ -113,7 +113,7 @@ function resident(pid: number): number {
 }
 
 /** Measures the rate of Lease requests while the clients hold their locks and do nothing else. */
-async function requestsASecond({ cluster }: Site): Promise<number> {
+async function requestsASecond({ cluster }: Testbed): Promise<number> {
   const before = await cluster.countRequests();
   const start = performance.now();
   await sleep(windowMilliseconds);

@@ -1,19 +1,19 @@
 import { peerDeath, untilGranted } from '../peers/death.ts';
 import { startPostgres } from '../../harness/databases/postgres.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { median, quantile } from '../../harness/util/statistics.ts';
-import { holdSupervised } from '../supervised.ts';
+import { holdSupervised } from '../recovery/hold-supervised.ts';
 import { Servers } from './servers.ts';
 
 const deaths = 25;
 
 /** Kills a holder that runs under `leasehold run`, and measures the time until the next process holds the lock. */
-export async function death(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'death', 2);
+export async function death(testbed: Testbed): Promise<Figure[]> {
+  await using servers = await Servers.start(testbed, 'death', 2);
   await using postgres = await startPostgres();
   const waiter = await servers.worker('waiter.ts');
-  const environment = { ...(await site.podEnvironment()), ...servers.environment };
+  const environment = { ...(await testbed.podEnvironment()), ...servers.environment };
   const [ours, theirs]: [number[], number[]] = [[], []];
   for (let count = 0; count < deaths; count += 1) {
     const name = `death-${String(count)}`;

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SupervisedProcess } from '../../harness/process/process.ts';
 import { DEFAULT_TTL_SECONDS } from '../../src/protocol/validity.ts';
-import type { KillableGroup } from '../mortal.ts';
+import type { KillableGroup } from './killable-group.ts';
 import { EtcdMembers } from '../peers/etcd-members.ts';
 import { RedisSentinel } from '../peers/redis-sentinel.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { median, sum } from '../../harness/util/statistics.ts';
-import type { SteadyReport } from '../steady.ts';
+import type { SteadyReport } from './steady-load.ts';
 import { Servers } from './servers.ts';
 
 const deaths = 20;
@@ -22,8 +22,8 @@ const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
  * Measures the failover after SIGKILL of a server process, as in an OOM kill. The supervisor survives and restarts the
  * server.
  */
-export async function killed(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'killed', replicas, shortTtlFlags);
+export async function killed(testbed: Testbed): Promise<Figure[]> {
+  await using servers = await Servers.start(testbed, 'killed', replicas, shortTtlFlags);
   const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
   return await measureFailovers('killed', 'the process of one of 3 servers', group, {
     // A wait for the TTL takes at least 3.3 s, so a shorter one shows that the supervisor has reported the death.
@@ -33,10 +33,13 @@ export async function killed(site: Site): Promise<Figure[]> {
 }
 
 /** Measures the failover when a server and its supervisor are killed, so that no process reports the death. */
-export async function vanished(site: Site, ttlSeconds = DEFAULT_TTL_SECONDS): Promise<Figure[]> {
+export async function vanished(
+  testbed: Testbed,
+  ttlSeconds = DEFAULT_TTL_SECONDS,
+): Promise<Figure[]> {
   const ttl = `${String(ttlSeconds)}s`;
   const name = `vanished${ttl}`;
-  await using servers = await Servers.start(site, name, replicas, ['--ttl', ttl]);
+  await using servers = await Servers.start(testbed, name, replicas, ['--ttl', ttl]);
   const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
   return await measureFailovers(name, 'one of 3 servers and its supervisor', group, {
     // The other servers take over up to 1.1 TTLs after the last renewal.
@@ -45,8 +48,8 @@ export async function vanished(site: Site, ttlSeconds = DEFAULT_TTL_SECONDS): Pr
   });
 }
 
-export function vanishedWithShortTtl(site: Site): Promise<Figure[]> {
-  return vanished(site, shortTtlSeconds);
+export function vanishedWithShortTtl(testbed: Testbed): Promise<Figure[]> {
+  return vanished(testbed, shortTtlSeconds);
 }
 
 /**
@@ -56,8 +59,8 @@ export function vanishedWithShortTtl(site: Site): Promise<Figure[]> {
 const outageMilliseconds = 1_500;
 
 /** Measures the recovery when all servers and their supervisors are killed and new servers are started. */
-export async function outage(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'outage', replicas, shortTtlFlags);
+export async function outage(testbed: Testbed): Promise<Figure[]> {
+  await using servers = await Servers.start(testbed, 'outage', replicas, shortTtlFlags);
   const starts: number[] = [];
   const group = killableGroupOf(servers, replicas, (server) => servers.vanish(server));
   const kill = async (): Promise<void> => {

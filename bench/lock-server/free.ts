@@ -1,6 +1,6 @@
 import type { Endpoint } from '../../src/lock-server/server/network.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { median, quantile } from '../../harness/util/statistics.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { startRedisTls } from './redis-tls.ts';
@@ -22,9 +22,9 @@ interface Samples {
  * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares three setups: one Redis, one
  * lock server, and two lock servers. Two lock servers are the recommended minimum.
  */
-export async function free(site: Site): Promise<Figure[]> {
-  await using single = await Servers.start(site, 'free', 1);
-  await using pair = await Servers.start(site, 'free-pair', 2);
+export async function free(testbed: Testbed): Promise<Figure[]> {
+  await using single = await Servers.start(testbed, 'free', 1);
+  await using pair = await Servers.start(testbed, 'free-pair', 2);
   const { server: redis, authority } = await startRedisTls();
   await using _ = redis;
   const ours = await single.worker('free-worker.ts');
@@ -32,13 +32,13 @@ export async function free(site: Site): Promise<Figure[]> {
   const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', {
     PEER_AUTHORITY: authority,
   });
-  const [plain, plainPair] = [await plainClient(site, 1), await plainClient(site, 2)];
-  const contestants = [ours, ofPair, theirs, plain, plainPair];
+  const [plain, plainPair] = [await plainClient(testbed, 1), await plainClient(testbed, 2)];
+  const systems = [ours, ofPair, theirs, plain, plainPair];
   const samples = new Map<Worker, Samples>(
-    contestants.map((worker) => [worker, { times: [], rates: [] }]),
+    systems.map((worker) => [worker, { times: [], rates: [] }]),
   );
   for (let round = 0; round < rounds; round += 1) {
-    for (const worker of round % 2 === 0 ? contestants : contestants.toReversed()) {
+    for (const worker of round % 2 === 0 ? systems : systems.toReversed()) {
       const times = await worker.call<number[]>('oneByOne', pairs);
       const rate = await worker.call<number>('crowd', crowdMilliseconds);
       if (round < warmUpRounds) continue;
@@ -73,8 +73,8 @@ export async function free(site: Site): Promise<Figure[]> {
 }
 
 /** Starts a baseline client and servers that exchange lock messages but have no locking logic. */
-async function plainClient(site: Site, servers: number): Promise<Worker> {
-  const start = (): Promise<Worker> => site.worker('lock-server/plain-worker.ts');
+async function plainClient(testbed: Testbed, servers: number): Promise<Worker> {
+  const start = (): Promise<Worker> => testbed.worker('lock-server/plain-worker.ts');
   const client = await start();
   for (let count = 0; count < servers; count += 1) {
     await client.call('connect', await (await start()).call<Endpoint>('listen'));

@@ -7,7 +7,7 @@ import { childOf } from '../../harness/process/program.ts';
 import { beginOrders, longestWait } from '../../harness/pods/orders.ts';
 import type { World } from '../../harness/pods/world.ts';
 import { hostProcess } from '../../harness/node/host-process.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { median } from '../../harness/util/statistics.ts';
 
 /** The default number of lock servers in the Helm chart. */

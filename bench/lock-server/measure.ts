@@ -1,9 +1,9 @@
-import { build } from '../build.ts';
+import { build } from '../support/build.ts';
 import { checkPeers, type Peer } from '../../harness/databases/programs.ts';
-import type { Figure } from '../report.ts';
-import { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import { Testbed } from '../support/testbed.ts';
 
-type Scenario = (site: Site) => Promise<Figure[]>;
+type Scenario = (testbed: Testbed) => Promise<Figure[]>;
 
 const ALL: readonly Peer[] = ['redis', 'postgres', 'curator'];
 
@@ -41,12 +41,12 @@ export async function measure(): Promise<Figure[]> {
   checkPeers(...chosen.flatMap(({ peers }) => peers));
   // Build before starting the API server. Otherwise the API server would close our idle connections during the build.
   build();
-  await using site = await Site.open({ servingKey: 'rsa' });
+  await using testbed = await Testbed.open({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const { name, load } of chosen) {
     const scenario = await load();
     const start = performance.now();
-    const found = await scenario(site);
+    const found = await scenario(testbed);
     figures.push(...found);
     // Print the results immediately, because a later scenario may fail.
     const summaries = found.map((figure) => `${figure.name} ${figure.value.toPrecision(4)}`);

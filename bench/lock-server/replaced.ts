@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { median, sum } from '../../harness/util/statistics.ts';
-import type { SteadyReport } from '../steady.ts';
+import type { SteadyReport } from './steady-load.ts';
 import { Servers } from './servers.ts';
 
 const replicas = 3;
@@ -12,8 +12,8 @@ const readyMilliseconds = 300;
 const settledMilliseconds = 3_000;
 
 /** Measures the longest wait for a free lock during a rolling update of the servers. */
-export async function replaced(site: Site): Promise<Figure[]> {
-  await using servers = await Servers.start(site, 'replaced', replicas);
+export async function replaced(testbed: Testbed): Promise<Figure[]> {
+  await using servers = await Servers.start(testbed, 'replaced', replicas);
   const client = await servers.worker('steady-worker.ts');
   await client.call('begin');
   await sleep(settledMilliseconds);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { childrenOf, eventually } from '../../harness/process/program.ts';
 import { SupervisedProcess } from '../../harness/process/process.ts';
-import { inPodArguments, type Site } from '../site.ts';
+import { inPodArguments, type Testbed } from '../support/testbed.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 
 const program = join(import.meta.dirname, '../../dist/cli/main.js');
@@ -9,25 +9,25 @@ const program = join(import.meta.dirname, '../../dist/cli/main.js');
 /** Runs `leasehold server` processes, each in a simulated Pod. */
 export class Servers implements AsyncDisposable {
   readonly #name: string;
-  readonly #site: Site;
+  readonly #testbed: Testbed;
   readonly #flags: readonly string[];
   /** The running servers, each with the port of its health probes. */
   readonly #running = new Map<SupervisedProcess, string>();
   readonly #workers: Worker[] = [];
 
-  private constructor(site: Site, name: string, flags: readonly string[]) {
+  private constructor(testbed: Testbed, name: string, flags: readonly string[]) {
     this.#flags = flags;
-    this.#site = site;
+    this.#testbed = testbed;
     this.#name = name;
   }
 
   static async start(
-    site: Site,
+    testbed: Testbed,
     name: string,
     count: number,
     flags: readonly string[] = [],
   ): Promise<Servers> {
-    const servers = new Servers(site, name, flags);
+    const servers = new Servers(testbed, name, flags);
     while (servers.#running.size < count) await servers.add();
     return servers;
   }
@@ -49,14 +49,14 @@ export class Servers implements AsyncDisposable {
   /** Starts a worker script from this directory in its own simulated Pod. The worker uses these lock servers. */
   async worker(file: string, variables: Record<string, string> = {}): Promise<Worker> {
     const environment = { ...this.environment, ...variables };
-    const worker = await this.#site.worker(join('lock-server', file), environment);
+    const worker = await this.#testbed.worker(join('lock-server', file), environment);
     this.#workers.push(worker);
     return worker;
   }
 
   /** Starts a server, and resolves when clients can connect to it. */
   async add(): Promise<void> {
-    const environment = Object.entries(await this.#site.podEnvironment());
+    const environment = Object.entries(await this.#testbed.podEnvironment());
     const flags = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1', ...this.#flags];
     const server = await SupervisedProcess.start({
       command: 'env',

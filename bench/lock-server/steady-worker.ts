@@ -1,10 +1,10 @@
 import { connect } from '../../src/index.ts';
-import { steady } from '../steady.ts';
+import { serveSteadyLoad } from './steady-load.ts';
 
 const leasehold = await connect();
 const locks = leasehold.server(process.env.LEASEHOLD_BENCH_SERVER ?? '');
 
-steady(
+serveSteadyLoad(
   (name) => locks.lock(name).acquire(),
   () => leasehold.close(),
 );

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { findRelease } from '../../harness/util/released-build.ts';
 import { RELEASES } from '../../harness/util/releases.ts';
-import { build } from '../build.ts';
+import { build } from '../support/build.ts';
 import { Servers } from '../lock-server/servers.ts';
-import type { Figure } from '../report.ts';
+import type { Figure } from '../support/report.ts';
 import { Sidecar } from '../sidecar/sidecar.ts';
-import { Site } from '../site.ts';
+import { Testbed } from '../support/testbed.ts';
 import type { Holds, Rates } from './worker.ts';
 
 const { positionals: names, values: flags } = parseArgs({
@@ -23,18 +23,18 @@ const measureMs = 12_000;
 /** The holders that renew on a connection that they had to open during the rush. They may lose. */
 const unreserved = ['newConnection'];
 
-const scenarios: Record<string, (site: Site) => Promise<Figure[]>> = {
-  library: (site) => curve(site, 'library', {}),
-  sidecar: (site) => sidecarCurve(site, 'sidecar'),
-  server: async (site) => {
-    await using servers = await Servers.start(site, 'overload', 1);
+const scenarios: Record<string, (testbed: Testbed) => Promise<Figure[]>> = {
+  library: (testbed) => curve(testbed, 'library', {}),
+  sidecar: (testbed) => sidecarCurve(testbed, 'sidecar'),
+  server: async (testbed) => {
+    await using servers = await Servers.start(testbed, 'overload', 1);
     await servers.untilReady();
-    return await curve(site, 'server', servers.environment);
+    return await curve(testbed, 'server', servers.environment);
   },
-  released: async (site) => {
+  released: async (testbed) => {
     const [commit, release] = Object.entries(RELEASES).at(-1) ?? [];
     const directory = await findRelease(commit ?? '', release?.build ?? []);
-    return sidecarCurve(site, 'released', join(directory, 'dist/cli/main.js'));
+    return sidecarCurve(testbed, 'released', join(directory, 'dist/cli/main.js'));
   },
 };
 
@@ -47,32 +47,32 @@ export async function measure(): Promise<Figure[]> {
     throw new Error(`the scenarios are ${Object.keys(scenarios).join(', ')}`);
   if (!loads.every((load) => load > 0)) throw new Error('--loads takes numbers, such as 2,10');
   build();
-  await using site = await Site.open({ servingKey: 'rsa' });
+  await using testbed = await Testbed.open({ servingKey: 'rsa' });
   const figures: Figure[] = [];
   for (const [name, run] of Object.entries(scenarios)) {
     if (names.length === 0 ? name !== 'released' : names.includes(name))
-      figures.push(...(await run(site)));
+      figures.push(...(await run(testbed)));
   }
   return figures;
 }
 
-async function sidecarCurve(site: Site, name: string, program?: string): Promise<Figure[]> {
-  await using sidecar = await Sidecar.start(site, program);
-  return await curve(site, name, {
+async function sidecarCurve(testbed: Testbed, name: string, program?: string): Promise<Figure[]> {
+  await using sidecar = await Sidecar.start(testbed, program);
+  return await curve(testbed, name, {
     LEASEHOLD_BENCH_SIDECAR: sidecar.url,
     LEASEHOLD_BENCH_SIDECAR_PID: String(sidecar.pid),
   });
 }
 
 async function curve(
-  site: Site,
+  testbed: Testbed,
   name: string,
   environment: Record<string, string>,
 ): Promise<Figure[]> {
-  const worker = await site.worker('overload/worker.ts', environment);
+  const worker = await testbed.worker('overload/worker.ts', environment);
   // The sidecar's holders get a process of their own. The one that offers the load stalls on its thousands of connections.
   const isSidecar = 'LEASEHOLD_BENCH_SIDECAR' in environment;
-  const holders = isSidecar ? await site.worker('overload/worker.ts', environment) : worker;
+  const holders = isSidecar ? await testbed.worker('overload/worker.ts', environment) : worker;
   await worker.call('capacity', warmUpMs);
   const { succeeded: capacity, cpuMs } = await worker.call<Rates>('capacity', measureMs);
   const figures: Figure[] = [

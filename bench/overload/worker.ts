@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serve } from '../../harness/process/worker.ts';
 import { crowd } from '../lock-server/pairs.ts';
-import { processorTimeOf } from '../proc.ts';
+import { processorTimeOf } from '../support/process-usage.ts';
 import { libraryTarget } from './library-target.ts';
 import { sidecarTarget } from './sidecar-target.ts';
 

@@ -1,5 +1,5 @@
 import { eventually } from '../../harness/process/program.ts';
-import type { KillableGroup } from '../mortal.ts';
+import type { KillableGroup } from '../lock-server/killable-group.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { startEtcdMembers } from './etcd.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';

@@ -1,6 +1,6 @@
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { steady } from '../steady.ts';
+import { serveSteadyLoad } from '../lock-server/steady-load.ts';
 import { call, field, secondField } from './etcd-client.ts';
 
 /** The defaults of etcd's own client: the session TTL in seconds, and the reconnect delay in milliseconds. */
@@ -42,7 +42,7 @@ setInterval(
   (ttl * 1_000) / 3,
 );
 
-steady(
+serveSteadyLoad(
   async (name) => {
     const request = Buffer.concat([field(1, Buffer.from(name)), field(2, lease)]);
     const key = secondField(await send('/v3lockpb.Lock/Lock', request));

@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { serveLocks } from '../holding.ts';
+import { serveLocks } from '../recovery/serve-locks.ts';
 
 serveLocks(
   async (name) => {

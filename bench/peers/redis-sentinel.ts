@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { freePort } from '../../harness/process/ports.ts';
 import { eventually } from '../../harness/process/program.ts';
-import type { KillableGroup } from '../mortal.ts';
+import type { KillableGroup } from '../lock-server/killable-group.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 import { peerWorker } from './peer-worker.ts';

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { Mutex } from 'redis-semaphore';
-import { steady } from '../steady.ts';
+import { serveSteadyLoad } from '../lock-server/steady-load.ts';
 
 const ports = (process.env.PEER_PORTS ?? '').split(',').map(Number);
 const redis = new Redis({
@@ -10,7 +10,7 @@ const redis = new Redis({
 // The client reconnects by itself.
 redis.on('error', () => undefined);
 
-steady(
+serveSteadyLoad(
   async (name) => {
     const mutex = new Mutex(redis, name, { onLockLost: () => undefined });
     await mutex.acquire();

@@ -1,6 +1,6 @@
 import { Redlock } from '@sesamecare-oss/redlock';
 import { Redis } from 'ioredis';
-import { serveLocks } from '../holding.ts';
+import { serveLocks } from '../recovery/serve-locks.ts';
 
 const redis = new Redis(Number(process.env.PEER_PORT), '127.0.0.1');
 // Use redlock's defaults, except that it retries until it gets the lock.

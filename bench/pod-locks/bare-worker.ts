@@ -1,6 +1,6 @@
 /** The baseline's controller. When its watch shows that a Pod has ended, it sends two prepared writes. */
 import { serve } from '../../harness/process/worker.ts';
-import { BareClient } from '../bare.ts';
+import { BareClient } from '../support/bare-client.ts';
 
 export interface PreparedHandover {
   readonly lease: { readonly path: string; readonly body: string };

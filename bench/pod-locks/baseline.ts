@@ -3,35 +3,35 @@ import type { Worker } from '../../harness/process/worker.ts';
 import { collectionPath } from '../../src/kube/lease/lease-list.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { FENCE_ANNOTATION } from '../../src/protocol/pod-lock/request.ts';
-import { handover, lockLease } from '../bare.ts';
-import { Site } from '../site.ts';
+import { handover, lockLease } from '../support/bare-client.ts';
+import { Testbed } from '../support/testbed.ts';
 import type { PreparedHandover } from './bare-worker.ts';
 import { LOCK, PodQueue } from './pod-queue.ts';
 
 /** Hands a lock from Pod to Pod with the operator's two writes and none of its logic, in a namespace of its own. */
 export class Baseline {
-  readonly #site: Site;
+  readonly #testbed: Testbed;
   readonly #pods: PodQueue;
   readonly #worker: Worker;
 
-  private constructor(site: Site, pods: PodQueue, worker: Worker) {
-    this.#site = site;
+  private constructor(testbed: Testbed, pods: PodQueue, worker: Worker) {
+    this.#testbed = testbed;
     this.#pods = pods;
     this.#worker = worker;
   }
 
   static async start(cleanup: AsyncDisposableStack, cluster: ClusterAccess): Promise<Baseline> {
-    const site = cleanup.use(await Site.on(cluster));
-    const { namespace } = site;
+    const testbed = cleanup.use(await Testbed.on(cluster));
+    const { namespace } = testbed;
     await cluster.grant(namespace, { kind: 'ServiceAccount', name: 'bench', namespace }, [
       { apiGroups: [''], resources: ['pods'], verbs: ['watch', 'patch'] },
     ]);
     const pods = cleanup.use(await PodQueue.open(cluster, namespace));
-    const worker = await site.worker('pod-locks/bare-worker.ts');
+    const worker = await testbed.worker('pod-locks/bare-worker.ts');
     await worker.call('watch', pods.path);
     await cluster.expect('POST', collectionPath(namespace), lockLease(LOCK));
     await pods.add(false);
-    return new Baseline(site, pods, worker);
+    return new Baseline(testbed, pods, worker);
   }
 
   /**
@@ -40,7 +40,7 @@ export class Baseline {
    * @param model - a lock that the operator has written. The baseline copies it, so that both write the same amount
    */
   async handOver({ metadata: { annotations }, spec }: Lease): Promise<number> {
-    const { cluster, namespace } = this.#site;
+    const { cluster, namespace } = this.#testbed;
     const path = `${collectionPath(namespace)}/${LOCK}`;
     const copy = await cluster.expect<Lease>(
       'PATCH',

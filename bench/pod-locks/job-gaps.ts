@@ -3,8 +3,8 @@ import { installOperator } from '../../harness/pods/operator.ts';
 import { World } from '../../harness/pods/world.ts';
 import { median } from '../../harness/util/statistics.ts';
 import { LOCK_GATE, LOCK_LABEL } from '../../src/protocol/pod-lock/request.ts';
-import { onRealNode } from '../real-node.ts';
-import type { Figure } from '../report.ts';
+import { onRealNode } from '../support/real-node.ts';
+import type { Figure } from '../support/report.ts';
 
 const jobs = 8;
 /** Long enough that the next Job already waits when a Job ends. */

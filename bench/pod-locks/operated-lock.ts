@@ -9,7 +9,7 @@ import { collectionPath } from '../../src/kube/lease/lease-list.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { LOCKING_POD_LABEL } from '../../src/protocol/pod-lock/entry.ts';
 import { parseRecord } from '../../src/protocol/record.ts';
-import { spawnOperator } from '../operator-process.ts';
+import { spawnOperator } from '../operator/spawn.ts';
 import { LOCK, PodQueue } from './pod-queue.ts';
 
 const account = 'operator';

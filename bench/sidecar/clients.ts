@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { Driver } from '../../harness/clients/driver.ts';
 import { buildDriver, selectedLanguages } from '../../harness/clients/languages.ts';
 import { Servers } from '../lock-server/servers.ts';
-import type { Figure } from '../report.ts';
-import type { Site } from '../site.ts';
+import type { Figure } from '../support/report.ts';
+import type { Testbed } from '../support/testbed.ts';
 import { median } from '../../harness/util/statistics.ts';
 import { Sidecar } from './sidecar.ts';
 
@@ -33,10 +33,10 @@ const BACKENDS = [
  * Measures the time to acquire and release an uncontended lock with each client library. The baseline sends the same
  * two requests with the language's standard HTTP client.
  */
-export async function measureClients(site: Site): Promise<Figure[]> {
+export async function measureClients(testbed: Testbed): Promise<Figure[]> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-drivers-'));
-  await using _ = await Servers.start(site, SERVICE, 1);
-  await using sidecar = await Sidecar.start(site);
+  await using _ = await Servers.start(testbed, SERVICE, 1);
+  await using sidecar = await Sidecar.start(testbed);
   const figures: Figure[] = [];
   for (const language of selectedLanguages()) {
     const program = await buildDriver(language, directory.path);

@@ -1,6 +1,6 @@
-import { build } from '../build.ts';
-import type { Figure } from '../report.ts';
-import { Site } from '../site.ts';
+import { build } from '../support/build.ts';
+import type { Figure } from '../support/report.ts';
+import { Testbed } from '../support/testbed.ts';
 import { measureClients } from './clients.ts';
 import { Sidecar } from './sidecar.ts';
 
@@ -12,13 +12,13 @@ const maxMiB = 135;
 /** The overhead of the clients for Python, Go and Java, and the memory of the sidecar. */
 export async function measure(): Promise<Figure[]> {
   build();
-  await using site = await Site.open();
-  return [...(await measureClients(site)), ...(await memory(site))];
+  await using testbed = await Testbed.open();
+  return [...(await measureClients(testbed)), ...(await memory(testbed))];
 }
 
-async function memory(site: Site): Promise<Figure[]> {
-  await using plain = await Sidecar.plain(site);
-  await using sidecar = await Sidecar.start(site);
+async function memory(testbed: Testbed): Promise<Figure[]> {
+  await using plain = await Sidecar.plain(testbed);
+  await using sidecar = await Sidecar.start(testbed);
   const started = await sidecar.resident();
   const held = namesOf('held', heldLocks);
   await each(held, (name) => sidecar.send('POST', `/locks/${name}?id=${name}&hold=1h&wait=5m`));

@@ -4,9 +4,9 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { preloadArguments, stripped } from '../plain.ts';
-import { memoryOf } from '../proc.ts';
-import type { Site } from '../site.ts';
+import { preloadArguments, strippedArguments } from '../support/strip-types.ts';
+import { memoryOf } from '../support/process-usage.ts';
+import type { Testbed } from '../support/testbed.ts';
 
 const built = join(import.meta.dirname, '../../dist/cli/main.js');
 /** The pause before measuring memory, so that temporary allocations are freed. */
@@ -23,17 +23,17 @@ export class Sidecar implements AsyncDisposable {
     this.url = url;
   }
 
-  static start(site: Site, program = built): Promise<Sidecar> {
-    return Sidecar.#spawn(site, [...preloadArguments(), program, 'sidecar', '--port', '0']);
+  static start(testbed: Testbed, program = built): Promise<Sidecar> {
+    return Sidecar.#spawn(testbed, [...preloadArguments(), program, 'sidecar', '--port', '0']);
   }
 
   /** Starts a plain HTTP server instead, as a baseline for the cost of Node.js and HTTP without locks. */
-  static plain(site: Site): Promise<Sidecar> {
-    return Sidecar.#spawn(site, stripped('sidecar/plain-server.ts'));
+  static plain(testbed: Testbed): Promise<Sidecar> {
+    return Sidecar.#spawn(testbed, strippedArguments('sidecar/plain-server.ts'));
   }
 
-  static async #spawn(site: Site, args: readonly string[]): Promise<Sidecar> {
-    const env = await site.podEnvironment();
+  static async #spawn(testbed: Testbed, args: readonly string[]): Promise<Sidecar> {
+    const env = await testbed.podEnvironment();
     const child = spawn('node', args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
     for await (const line of createInterface({ input: child.stderr })) {
       const url = /http:\S+/.exec(line)?.[0];

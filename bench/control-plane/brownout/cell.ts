@@ -3,7 +3,7 @@ import type { ApiServer } from '../../../harness/cluster/api-server.ts';
 import { applicationRules, kubeconfigFile } from '../../../harness/cluster/application.ts';
 import { type Cluster, startCluster } from '../../../harness/cluster/server.ts';
 import { eventually } from '../../../harness/process/program.ts';
-import { processorTimeOf } from '../../proc.ts';
+import { processorTimeOf } from '../../support/process-usage.ts';
 import type { Cell } from './arguments.ts';
 import { Bystander, type BystanderRequest } from './bystander.ts';
 import { limitCpu } from './cpu-limit.ts';

@@ -1,5 +1,5 @@
 import type { ApiServer } from '../../../harness/cluster/api-server.ts';
-import { processorTimeOf } from '../../proc.ts';
+import { processorTimeOf } from '../../support/process-usage.ts';
 
 /** The period of a container's CPU quota. Unused time does not carry over beyond it. */
 const PERIOD_MS = 100;

@@ -1,5 +1,5 @@
 import { median, sum } from '../../../harness/util/statistics.ts';
-import type { Figure } from '../../report.ts';
+import type { Figure } from '../../support/report.ts';
 import type { Cell } from './arguments.ts';
 import type { CellResult, GroupResult } from './cell.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { newestRelease } from '../../newest-release.ts';
-import { tableOf, type Figure } from '../../report.ts';
+import { newestRelease } from '../../support/newest-release.ts';
+import { tableOf, type Figure } from '../../support/report.ts';
 import { parseCells, USAGE } from './arguments.ts';
 import { runCell } from './cell.ts';
 import type { Fault } from './faults.ts';

@@ -5,7 +5,7 @@ import { freePort } from '../../../harness/process/ports.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { Worker } from '../../../harness/process/worker.ts';
 import { sum } from '../../../harness/util/statistics.ts';
-import { valueIn } from '../../server-use.ts';
+import { valueIn } from '../../support/server-usage.ts';
 import type { Group, GroupOptions, Status } from './group.ts';
 
 const LAST_WATCH_EVENT = String.raw`leasehold_watch_heard_timestamp_seconds\{resource="leases"\}`;

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePort } from '../../../harness/process/ports.ts';
 import { SupervisedProcess } from '../../../harness/process/process.ts';
-import type { Contest, Player, Span, Repetition } from '../../player.ts';
+import type { ContentionWindow, Driver, Span, Repetition } from '../../primitives/driver.ts';
 import { PeerServer, peerDirectory } from '../../../harness/databases/peer-server.ts';
 import { checkPeers } from '../../../harness/databases/programs.ts';
 
-interface PlayerResponse {
+interface DriverResponse {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: string;
@@ -39,11 +39,11 @@ export class Curator implements AsyncDisposable {
     return new Curator(classPath, server);
   }
 
-  async player(): Promise<Player> {
-    const program = join(import.meta.dirname, 'Player.java');
+  async driver(): Promise<Driver> {
+    const program = join(import.meta.dirname, 'Driver.java');
     const address = `127.0.0.1:${String(this.#server.port)}`;
     const args = ['-cp', this.#classPath, program, address];
-    return new CuratorPlayer(await SupervisedProcess.start({ command: 'java', arguments: args }));
+    return new CuratorDriver(await SupervisedProcess.start({ command: 'java', arguments: args }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -59,32 +59,32 @@ async function fetchClassPath(file: string): Promise<string> {
   return readFile(file, 'utf8');
 }
 
-class CuratorPlayer implements Player {
+class CuratorDriver implements Driver {
   readonly #process: SupervisedProcess;
-  readonly #waiting = new Map<number, (response: PlayerResponse) => void>();
+  readonly #waiting = new Map<number, (response: DriverResponse) => void>();
   #calls = 0;
 
-  constructor(player: SupervisedProcess) {
-    this.#process = player;
-    const { stdout, stderr } = player.child;
-    if (!stdout || !stderr) throw new TypeError('a player needs pipes');
+  constructor(driver: SupervisedProcess) {
+    this.#process = driver;
+    const { stdout, stderr } = driver.child;
+    if (!stdout || !stderr) throw new TypeError('a driver needs pipes');
     stderr.pipe(process.stderr);
     createInterface({ input: stdout }).on('line', (line) => {
-      const response = JSON.parse(line) as PlayerResponse;
+      const response = JSON.parse(line) as DriverResponse;
       this.#waiting.get(response.id)?.(response);
       this.#waiting.delete(response.id);
     });
-    void player.exited.then(() => {
-      for (const settle of this.#waiting.values()) settle({ id: 0, error: 'the player is gone' });
+    void driver.exited.then(() => {
+      for (const settle of this.#waiting.values()) settle({ id: 0, error: 'the driver is gone' });
     });
   }
 
   call(action: string, what: Repetition): Promise<Span>;
-  call(action: 'contend', what: Contest): Promise<number>;
-  async call(action: string, what: Repetition | Contest): Promise<unknown> {
+  call(action: 'contend', what: ContentionWindow): Promise<number>;
+  async call(action: string, what: Repetition | ContentionWindow): Promise<unknown> {
     this.#calls += 1;
     const id = this.#calls;
-    const { result, error } = await new Promise<PlayerResponse>((resolve) => {
+    const { result, error } = await new Promise<DriverResponse>((resolve) => {
       this.#waiting.set(id, resolve);
       this.#process.child.stdin?.write(`${String(id)} ${action} ${what.join(' ')}\n`);
     });

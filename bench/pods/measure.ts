@@ -1,0 +1,102 @@
+import { parseArgs } from 'node:util';
+import { World } from '../../harness/pods/world.ts';
+import { serverDeaths } from '../lock-server/in-pods.ts';
+import { onRealNode } from '../support/real-node.ts';
+import type { Figure } from '../support/report.ts';
+import { rollingUpdate, type Update } from './rolling-update.ts';
+import { median, sum } from '../../harness/util/statistics.ts';
+
+/** The number of repetitions of each scenario. */
+interface Counts {
+  readonly updates: number;
+  /** Deaths of lock servers. Each repetition takes half a minute. */
+  readonly servers: number;
+}
+
+/**
+ * Measures the time without a leader in a rolling update, and the impact of a lock server's death, on a real node.
+ *
+ * `npm run bench -- pods --updates 3 --servers 20` sets the repetitions. 0 skips a scenario.
+ */
+export async function measure(): Promise<Figure[]> {
+  const counts = countsOf(process.argv.slice(3));
+  return onRealNode(async () => [
+    ...(await rollingUpdates(counts.updates)),
+    ...(await lockServers(counts.servers)),
+  ]);
+}
+
+function countsOf(args: readonly string[]): Counts {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      updates: { type: 'string', default: '3' },
+      servers: { type: 'string', default: '0' },
+    },
+  });
+  return {
+    updates: Number(values.updates),
+    servers: Number(values.servers),
+  };
+}
+
+async function lockServers(rounds: number): Promise<Figure[]> {
+  if (rounds === 0) return [];
+  const world = await World.create();
+  try {
+    return await serverDeaths(world, rounds);
+  } finally {
+    await world.end();
+  }
+}
+
+async function rollingUpdates(count: number): Promise<Figure[]> {
+  const [alone, operated]: [Update[], Update[]] = [[], []];
+  for (let update = 0; update < 2 * count; update += 1) {
+    const isOperated = update % 2 === 0;
+    const world = await World.create();
+    try {
+      (isOperated ? operated : alone).push(await rollingUpdate(world, isOperated));
+    } finally {
+      await world.end();
+    }
+  }
+  if (count === 0) return [];
+  return [
+    ...figuresOf('operated', 'with the operator', operated),
+    ...figuresOf('alone', 'without the operator', alone),
+  ];
+}
+
+function figuresOf(name: string, how: string, updates: readonly Update[]): Figure[] {
+  const each = (figure: (update: Update) => number): string =>
+    updates.map((update) => figure(update).toFixed(0)).join(', ');
+  const changes = updates.map(({ releases }) => releases.length);
+  return [
+    {
+      name: `${name}LeaderlessMs`,
+      value: median(updates.map(({ leaderless }) => leaderless)),
+      meaning: `time without a leader in a rolling update of 3 replicas, ${how}: ${each(({ leaderless }) => leaderless)}`,
+    },
+    {
+      name: `${name}LeaderChanges`,
+      value: sum(changes) / updates.length,
+      meaning: `leader changes per update: ${changes.join(', ')}`,
+    },
+    {
+      name: `${name}ReleaseMs`,
+      value: median(updates.flatMap(({ releases }) => releases)),
+      meaning: 'time from the end of a term until the Lease was free',
+    },
+    {
+      name: `${name}SuccessionMs`,
+      value: median(updates.flatMap(({ successions }) => successions)),
+      meaning: 'time from the release until the next term began',
+    },
+    {
+      name: `${name}WriteMs`,
+      value: median(updates.map(({ write }) => write)),
+      meaning: `latency of a bare write during the update: ${each(({ write }) => write)}`,
+    },
+  ];
+}
