@@ -34,6 +34,15 @@ describe('ticks of a cron expression', () => {
     ]);
   });
 
+  // Released versions accept such ranges. croner 11.2.1 rejects them, so package.json pins an older version.
+  it('allow a range to end beyond the maximum of its field if no step lands there', () => {
+    expect(between(cron('1-60/20 * * * *'), '2026-03-27T12:00Z', '2026-03-27T13:00Z')).toEqual([
+      '2026-03-27T12:01',
+      '2026-03-27T12:21',
+      '2026-03-27T12:41',
+    ]);
+  });
+
   it('fire once, right after the clock change, for a time that daylight saving skips', () => {
     expect(between(cron('30 2 * * *'), '2026-03-28T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-29T01:00',
