@@ -23,6 +23,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'hundreds of new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; --guard adds the guard, and --ttl=60 sets the TTL in seconds',
     () => import('./crowd/measure.ts'),
   ],
+  costs: ['the CPU time of requests and events (needs Linux)', () => import('./crowd/costs.ts')],
   'queue-designs': [
     'prototypes of the queue of a busy lock',
     () => import('./contended/designs.ts'),

@@ -63,7 +63,7 @@ async function countRenewals(
   return renewals;
 }
 
-function etcdRequests(metrics: string, operation: string): number {
+export function etcdRequests(metrics: string, operation: string): number {
   const lines = new RegExp(
     `^etcd_requests_total\\{.*operation="${operation}".*leases.* (\\S+)$`,
     'gm',

@@ -90,6 +90,10 @@ export class Etcd {
     return `unix://${this.#socket}`;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
   async start(): Promise<void> {
     this.#process = await SupervisedProcess.start({
       command: this.#binary,
