@@ -3,7 +3,6 @@ import type { LeasePatch } from '../../../src/kube/lease/lease-api.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { afterDeathsMs, CROWD_MS, RECOVERY_MS } from '../sim/scenarios/bounds.ts';
-import { ServerLoad } from '../sim/world/server-load.ts';
 import { CrowdedWorld, isConditional, SPECS } from './world/crowded.ts';
 import { FAILS, must, on, outcomeOf } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
@@ -267,7 +266,7 @@ describe('in a large record', () => {
     const members = world.spawn(size);
     for (const member of members) await world.time.settled(member.groups.group('x').join());
     await world.time.advance(100);
-    world.load = new ServerLoad(world);
+    world.load?.tries.clear();
     return { world, time: world.time, members };
   }
 
@@ -310,7 +309,7 @@ describe('in a large record', () => {
   it('waiters that close at once spread their leaves', { tags: 'long' }, async () => {
     const { world, time, outsider, others } = await backingOff();
     await time.advance(CROWD_MS);
-    world.load = new ServerLoad(world);
+    world.load?.tries.clear();
     await time.settled(
       Promise.all([outsider, ...others.map(({ process }) => process)].map((one) => one.close())),
       1_300,

@@ -165,7 +165,7 @@ class RoundTrip<T> {
       this.#transmit(READS.has(request.verb) ? 'read' : 'write', leaves + there, () => {
         if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
         if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
-        if (world.load) world.load.admit(request, handle);
+        if (world.load) world.load.admit(request, handle, () => this.over);
         else handle();
       });
     };

@@ -58,7 +58,7 @@ export class WatchConnection implements OpenWatch {
   }
 
   send(line: string): void {
-    this.#deliver(() => this.stream.push(`${line}\n`));
+    this.#deliver(() => this.stream.push(`${line}\n`), this.#world.load?.enqueueEvent(this.name));
   }
 
   /** Ends the stream normally. */
@@ -95,9 +95,9 @@ export class WatchConnection implements OpenWatch {
     this.finish();
   }
 
-  #deliver(task: () => void): void {
+  #deliver(task: () => void, queuedMs = 0): void {
     const { time, latency } = this.#world;
-    this.#lastAt = Math.max(this.#lastAt, time.now + this.#server.lag + latency());
+    this.#lastAt = Math.max(this.#lastAt, time.now + queuedMs + this.#server.lag + latency());
     const deliver = (): void => {
       if (this.#silent) return;
       if (this.#host.cut) {
