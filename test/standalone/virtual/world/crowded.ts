@@ -4,7 +4,7 @@ import { QUEUE_PREFIX } from '../../../../src/protocol/record.ts';
 import { pause } from '../../../../src/util/clock.ts';
 import type { SentRequest } from '../../sim/world/network.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
-import { ServerLoad } from '../../sim/world/server-load.ts';
+import { ServerLoad, type ServerCapacity } from '../../sim/world/server-load.ts';
 import { World } from './world.ts';
 
 export const SPECS = {
@@ -22,12 +22,17 @@ export function isConditional({ verb, name, body }: SentRequest): boolean {
   );
 }
 
+interface CrowdedOptions extends ServerCapacity {
+  readonly seed?: number;
+  readonly roundTripMs?: number;
+}
+
 /** A cluster whose API server retries concurrent patches, with many processes that want the lock `x`. */
 export class CrowdedWorld extends World {
-  constructor({ seed = 1, roundTripMs = 4 } = {}) {
+  constructor({ seed = 1, roundTripMs = 4, ...capacity }: CrowdedOptions = {}) {
     super({ seed });
     this.latency = () => roundTripMs * (0.45 + 0.1 * this.random());
-    this.load = new ServerLoad(this);
+    this.load = new ServerLoad(this, capacity);
   }
 
   get tries(): number {
