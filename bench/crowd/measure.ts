@@ -88,7 +88,7 @@ async function runCrowd(
   namespace: string,
   { call, setup, released = 0, busy = 0 }: Scenario,
   { size, ttl }: { readonly size: number; readonly ttl: number },
-): Promise<{ crowd: Sample; bystanderMs: number; drainMs?: number; losses: number }> {
+): Promise<{ crowd: Sample; bystanderMs: number; drainMs: number | undefined; losses: number }> {
   await using stack = new AsyncDisposableStack();
   const start = async (where: string, count: number, library = CHECKOUT): Promise<Worker> => {
     const worker = startWorker(stack, 'library-worker.ts');

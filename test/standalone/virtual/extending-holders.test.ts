@@ -1,5 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
+import type { Held } from '../../../src/index.ts';
 import { metadataOf } from '../../../src/protocol/metadata.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { keepExtending } from '../sim/life/contender.ts';
@@ -16,7 +17,7 @@ async function holding(holders: number, free: number, processes = 1) {
   const owners = Array.from({ length: processes }, (_, index) =>
     world.process(`p${String(index)}`),
   );
-  const holds = [];
+  const holds: Held[] = [];
   while (holds.length < holders) {
     const owner = must(owners[holds.length % processes]);
     holds.push(await time.settled(owner.acquire('x', { atMost: MINUTE }, spec)));

@@ -108,6 +108,14 @@ export const modes: Rules = {
     replace: 'slotsMs: 900',
     shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
   },
+  'extend-patches-each-hold': {
+    rule: 'The holds of one process share a patch',
+    without: 'The patches pile up in the API server, and a waiter cannot even join.',
+    file: 'src/primitives/lock/metadata-publisher.ts',
+    find: 'batch?.patch',
+    replace: 'undefined',
+    shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
+  },
   'extend-delays-past-limit': {
     rule: 'A holder skips no cycle if its published limit is less than 3 s away',
     without: 'A valid hold looks overdue.',
