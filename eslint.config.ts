@@ -133,6 +133,11 @@ export default defineConfig(
       ],
     },
   },
+  // The annotations in these programs test the published types.
+  {
+    files: ['test/release/package/programs/**/*.ts'],
+    rules: { '@typescript-eslint/no-unnecessary-type-annotations': 'off' },
+  },
   // Prisma and its types are installed only when the example runs.
   { files: ['examples/prisma/prisma.config.ts'], extends: [tseslint.configs.disableTypeChecked] },
 );

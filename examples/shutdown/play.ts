@@ -1,5 +1,4 @@
 import { say, type Stage } from '../stage/stage.ts';
-import type { Worker } from '../stage/worker.ts';
 
 const SERVES = /^serves at port (\d+)$/;
 
@@ -17,7 +16,7 @@ async function endDuringRequests(
   framework: string,
   environment: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const worker: Worker = await stage.worker(framework, {
+  const worker = await stage.worker(framework, {
     program: new URL(`${framework}.ts`, import.meta.url),
     environment: { ...environment, PORT: '0' },
     onLine: (line) => say(`${framework}  ${line}`),

@@ -37,7 +37,7 @@ export interface Builder {
   pushIndex(name: string, images: readonly string[]): Promise<string>;
 }
 
-export const dockerBuilder: Builder = builder('docker', []);
+export const dockerBuilder = builder('docker', []);
 
 /** @throws ClusterUnavailableError if no builder is installed */
 export async function findBuilder(): Promise<Builder> {

@@ -7,7 +7,7 @@ export const VERSION = '0.9.0';
  * The full hash of the commit that this package was built from, with the suffix `-dirty` if the sources differed.
  * Undefined if the commit is unknown. The build replaces the expression `process.env.…` with a string, so keep its exact form.
  */
-export const COMMIT: string | undefined = process.env.LEASEHOLD_BUILD_COMMIT || undefined;
+export const COMMIT = process.env.LEASEHOLD_BUILD_COMMIT || undefined;
 
 /** The oldest supported Node version, as major and minor number. It must match `engines` in package.json. */
 export const MIN_NODE_VERSION = [22, 19] as const;

@@ -431,7 +431,7 @@ export class Sessions {
     if (backingOff) await backingOff;
     // If the outage lasts, start with a read, whose timeout delays `close()` less than that of a write.
     const known = backingOff && this.#api.outage() ? undefined : { lease };
-    let left: Lease = lease;
+    let left = lease;
     let tries = 0;
     const context = { api, clock, retryPolicy: backoff, shutdownSignal, timeoutMs: Infinity };
     return compareAndSwap<Lease | undefined>(context, session.name, known, (found) => {

@@ -61,7 +61,7 @@ export class Locks {
     if (mode && permits !== undefined)
       throw invalid('set the parameter mode or the parameter permits, not both');
     const backend = this.#backend(request);
-    const lock: Lock | Semaphore =
+    const lock =
       permits === undefined
         ? backend.readWriteLock(name, { lockDelay })[mode ?? 'write']
         : backend.semaphore(name, { permits, lockDelay });

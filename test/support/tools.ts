@@ -9,10 +9,10 @@ export interface Tool extends Requirement {
   readonly program: string;
 }
 
-export const OLDEST_HELM: Tool = fromConda('helm');
-export const CURRENT_BUILDAH: Tool = fromConda('buildah');
-export const CURRENT_PODMAN: Tool = fromConda('podman');
-export const ARGO_CD: Tool = fromConda('argocd', '--full');
+export const OLDEST_HELM = fromConda('helm');
+export const CURRENT_BUILDAH = fromConda('buildah');
+export const CURRENT_PODMAN = fromConda('podman');
+export const ARGO_CD = fromConda('argocd', '--full');
 export const SYSTEM_BUILDAH: Tool = { ...installed('buildah'), program: 'buildah' };
 export const SYSTEM_PODMAN: Tool = { ...installed('podman'), program: 'podman' };
 

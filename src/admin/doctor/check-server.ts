@@ -3,13 +3,7 @@ import { tokenProblem } from '../../client/token-problems.ts';
 import { BUILD, buildText } from '../../client/build-info.ts';
 import { MIN_NODE_VERSION } from '../../client/version.ts';
 import type { Cluster } from '../../kube/cluster.ts';
-import {
-  isMissing,
-  type Done,
-  type Outcome,
-  type Refused,
-  type Unknown,
-} from '../../kube/outcome.ts';
+import { isMissing, type Done, type Refused, type Unknown } from '../../kube/outcome.ts';
 import { errorOf, needsLogin } from '../../kube/status-error.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import type { Finding } from './finding.ts';
@@ -130,7 +124,7 @@ export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Find
 
 /** Asks the API server for the user name of this process. Sends one SelfSubjectReview. */
 export async function checkIdentity({ transport }: Cluster): Promise<Finding> {
-  const outcome: Outcome<SelfReview> = await transport.request<SelfReview>({
+  const outcome = await transport.request<SelfReview>({
     method: 'POST',
     path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
     body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },

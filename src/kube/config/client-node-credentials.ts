@@ -41,7 +41,7 @@ export function clientNodeCredentials(
 }
 
 function describeFailure({ user }: KubeconfigContext, cause: string): string {
-  const authProvider: unknown = user.authProvider;
+  const authProvider = user.authProvider;
   if (isFields(authProvider) && authProvider.name === 'oidc') {
     return `auth-provider oidc cannot renew its id-token (${cause}); run any kubectl command to renew it, or use an exec plugin`;
   }

@@ -199,7 +199,7 @@ export class CollectionWatch<Item> {
       const failure = { ...noResponse(error), ...(code >= 500 && { status: code }) };
       return { missed: true, failure: code === GONE ? undefined : failure };
     }
-    const item: Listable = event.object();
+    const item = event.object();
     const { resourceVersion } = item.metadata;
     // Validate the version, because the next watch resumes from it.
     if (typeof resourceVersion !== 'string') throw new Error('an event has no resourceVersion');

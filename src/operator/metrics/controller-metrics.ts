@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
-import { CONTROLLERS, type WorkEvent, type WorkMonitor } from '../work-monitor.ts';
+import { CONTROLLERS, type WorkMonitor } from '../work-monitor.ts';
 import { computed, type Sample } from '../../cli-runtime/metrics/computed.ts';
 
 /** In seconds: from a reconcile that only reads the cache to one whose requests time out. */
@@ -62,7 +62,7 @@ export function observeControllers(registry: Registry, monitor: WorkMonitor): vo
     for (const result of ['success', 'error']) results.inc({ controller, result }, 0);
   }
 
-  monitor.subscribe((event: WorkEvent): void => {
+  monitor.subscribe((event): void => {
     const { controller } = event;
     switch (event.type) {
       case 'added':

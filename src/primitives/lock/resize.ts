@@ -66,6 +66,7 @@ export async function findSemaphore(
   stated?: number,
 ): Promise<SemaphoreSnapshot | undefined> {
   if (stated !== undefined && !isPermits(stated)) {
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- the type guard also rejects some numbers
     throw outOfRange('the configured number of permits (--stated)', 1, stated);
   }
   const named = leaseName(name);

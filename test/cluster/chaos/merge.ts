@@ -18,7 +18,7 @@ export async function* merged(
 ): AsyncGenerator<Entry, void> {
   const heads: { entry: Entry; source: AsyncGenerator<Entry, void> }[] = [];
   const advance = async (source: AsyncGenerator<Entry, void>): Promise<void> => {
-    const next: IteratorResult<Entry, void> = await source.next();
+    const next = await source.next();
     if (!next.done) heads.push({ entry: next.value, source });
   };
   for (const slot of slots) await advance(linesOf(slot));

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { beforeAll, expect, it } from 'vitest';
-import type { Held, Leasehold } from '../../../src/index.ts';
+import type { Leasehold } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 
@@ -36,7 +36,7 @@ it.for([
     events.length = 0;
     const callers = ['first', 'second', 'third'];
     const use = async (): Promise<void> => {
-      const held: Held = await acquire();
+      const held = await acquire();
       await held.release();
     };
     await Promise.all(callers.map((name) => caller.run(name, use)));

@@ -58,7 +58,7 @@ async function clusterWith(onRequest: (url: string) => boolean): Promise<Cluster
   const system = systemClock();
   // Run all timers immediately, so that retries do not slow down the test.
   const clock = { ...system, schedule: (_: number, task: () => void) => system.schedule(0, task) };
-  const access = { source: 'a test' } as never;
+  const access = { source: 'a test' } as Cluster['access'];
   return { access, transport: transportTo(port), namespace: 'default', clock };
 }
 

@@ -291,7 +291,7 @@ describe('the timeline', () => {
     tracker.written(second);
     const snapshot = new Snapshot([...both, second], time);
     const view = pageOf(snapshot, parseSubject(['lock', 'ns', 'x']), changes).view;
-    expect(spansOf(changes, view ?? undefined)).toMatchObject([
+    expect(spansOf(changes, view)).toMatchObject([
       { who: 'b', since: time, until: null, tone: 'good' },
       { since: NOW - 60_000, until: time, ending: 'lost: session revoked', tone: 'bad' },
     ]);

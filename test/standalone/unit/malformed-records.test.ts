@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseEntry } from '../../../src/protocol/entry.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
-import { ROLE_LABEL, TIMING_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
+import { ROLE_LABEL, TIMING_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { metadataOf } from '../../../src/protocol/metadata.ts';
 import { parseResizing } from '../../../src/protocol/permits.ts';
 import { podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
@@ -71,7 +71,7 @@ it.each([
 describe('the timing of a Lease', () => {
   const timing = { renewEveryMs: 20_000, validForMs: 240_000 };
   const spec = { leaseDurationSeconds: 300, acquireTime: '2026-01-01T00:00:00.000000Z' };
-  const lease: Lease = withTiming({ metadata: { name: 'x' }, spec }, timing);
+  const lease = withTiming({ metadata: { name: 'x' }, spec }, timing);
 
   it('counts only in the term that stated it, because other libraries keep the annotation', () => {
     expect(timingOf(lease)).toEqual(timing);
