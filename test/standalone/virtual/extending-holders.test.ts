@@ -11,8 +11,8 @@ import { World } from './world/world.ts';
 const ROUND_TRIP_MS = 160;
 
 /** The processes hold equal shares of the permits of `x`. */
-async function holding(holders: number, free: number, processes = 1) {
-  const { world, time, a } = new World();
+async function holding(holders: number, free: number, processes = 1, world = new World()) {
+  const { time, a } = world;
   const spec = { mode: 'permit', of: holders + free, weight: 1 } as const;
   const owners = Array.from({ length: processes }, (_, index) =>
     world.process(`p${String(index)}`),
@@ -91,6 +91,14 @@ describe('16 holds of one process', () => {
   it('publish their limits in one request', async () => {
     const state = await holding(16, 0);
     expect(await extendAll(state)).toHaveLength(1);
+    expect(state.publishedLeft()).toBeGreaterThan(9 * MINUTE);
+  });
+
+  it('publish their limits in one patch without a watch too', async () => {
+    const world = new World();
+    world.injectEach(on('p0', 'watch'), { kind: 'refuse', status: 503 });
+    const state = await holding(16, 0, 1, world);
+    expect((await extendAll(state)).filter(on('p0', 'patch'))).toHaveLength(1);
     expect(state.publishedLeft()).toBeGreaterThan(9 * MINUTE);
   });
 
