@@ -1,3 +1,4 @@
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { serve } from '../../harness/process/worker.ts';
@@ -17,6 +18,7 @@ export interface Clients {
 const clients: Library.Leasehold[] = [];
 const stopping = new AbortController();
 const limit = { timeout: TIMEOUT_MS };
+const eventLoopDelay = monitorEventLoopDelay({ resolution: 50 });
 let losses = 0;
 
 const calls: Record<Call, (client: Library.Leasehold) => Promise<unknown>> = {
@@ -55,6 +57,7 @@ serve({
     for (const { name, kubeconfig } of pods) {
       clients.push(await connect({ kubeconfig, namespace, identity: name, ttl, onEvent }));
     }
+    eventLoopDelay.enable();
   },
   run: (call: Call): Promise<Completion[]> =>
     Promise.all(clients.map((client) => calls[call](client).then(monotonic, () => null))),
@@ -67,6 +70,7 @@ serve({
   loop: (pauseMs: number) => Promise.all(clients.map((client) => loop(client, pauseMs))),
   endLoops: () => stopping.abort(),
   losses: () => losses,
+  lagMs: () => eventLoopDelay.max / 1e6,
   async stop() {
     await Promise.all(clients.map((client) => client.close()));
   },

@@ -39,16 +39,23 @@ export async function measure(): Promise<Figure[]> {
     const namespace = values.guard
       ? (await Guarded.open()).namespace
       : await cluster.createNamespace();
-    const { crowd, bystanderMs, drainMs, losses } = await runCrowd(cluster, namespace, scenario, {
-      size,
-      ttl: Number(values.ttl) * 1_000,
-    });
+    const { crowd, bystanderMs, drainMs, lagMs, losses } = await runCrowd(
+      cluster,
+      namespace,
+      scenario,
+      { size, ttl: Number(values.ttl) * 1_000 },
+    );
     figures.push(
       ...figuresOf(name, crowd),
       {
         name: `${name}/bystander`,
         value: bystanderMs / 1_000,
         meaning: 'the longest wait for a free lock elsewhere, in s',
+      },
+      {
+        name: `${name}/lag`,
+        value: lagMs / 1_000,
+        meaning: "the longest delay of the clients' event loops, in s",
       },
       { name: `${name}/lost`, value: losses, atMost: 0, meaning: 'lost sessions, holds and terms' },
     );
@@ -83,12 +90,21 @@ function parseRun(name: string): { name: string; scenario: Scenario; size: numbe
   return { name, scenario: released ? { ...scenario, released: 1 } : scenario, size: Number(size) };
 }
 
+interface CrowdResult {
+  readonly crowd: Sample;
+  readonly bystanderMs: number;
+  readonly drainMs: number | undefined;
+  /** Clients share a process, so a high lag means that they wait for CPU time rather than for the API server. */
+  readonly lagMs: number;
+  readonly losses: number;
+}
+
 async function runCrowd(
   cluster: ClusterAccess,
   namespace: string,
   { call, setup, released = 0, busy = 0 }: Scenario,
   { size, ttl }: { readonly size: number; readonly ttl: number },
-): Promise<{ crowd: Sample; bystanderMs: number; drainMs: number | undefined; losses: number }> {
+): Promise<CrowdResult> {
   await using stack = new AsyncDisposableStack();
   const start = async (where: string, count: number, library = CHECKOUT): Promise<Worker> => {
     const worker = startWorker(stack, 'library-worker.ts');
@@ -115,7 +131,9 @@ async function runCrowd(
   const all = [...workers, ...regulars, bystander];
   await Promise.all([...all.map((worker) => worker.call('endLoops')), ...looping]);
   const losses = sum(await Promise.all(all.map((worker) => worker.call<number>('losses'))));
-  return { crowd, bystanderMs: Math.max(...(await waits)), drainMs, losses };
+  const lags = await Promise.all(workers.map((worker) => worker.call<number>('lagMs')));
+  const bystanderMs = Math.max(...(await waits));
+  return { crowd, bystanderMs, drainMs, lagMs: Math.max(...lags), losses };
 }
 
 /** In milliseconds. Infinite if the call fails. */
