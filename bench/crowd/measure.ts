@@ -57,7 +57,7 @@ export async function measure(): Promise<Figure[]> {
         value: lagMs / 1_000,
         meaning: "the longest delay of the clients' event loops, in s",
       },
-      { name: `${name}/lost`, value: losses, atMost: 0, meaning: 'lost sessions, holds and terms' },
+      { name: `${name}/lost`, value: losses, atMost: 0, meaning: 'losses of holders and leaders' },
     );
     if (drainMs !== undefined) {
       figures.push({
