@@ -106,11 +106,15 @@ needs(REDIS).describe('the recipe leader-queue', () => {
       const overlapping = await site.blockJob('overlapping');
       await setHolder('somebody');
       await a.printed(/^drains$/);
+      const takenAsLeader = a.count(/^takes order/);
       await setHolder('');
-      expect(await site.consumers()).toEqual(['b']);
+      expect(await site.consumers()).toContain('b');
       await overlapping.held.release();
       await a.printed(/^has shipped order overlapping$/);
       await a.printed(/^has stopped$/);
+      // BullMQ's close() does not discard the answer to a fetch that is in flight.
+      expect(a.count(/^takes order/) - takenAsLeader).toBeLessThanOrEqual(1);
+      expect(await site.consumers()).toEqual(['b']);
 
       const drained = await site.blockJob('drained');
       b.signal('SIGTERM');
@@ -121,7 +125,7 @@ needs(REDIS).describe('the recipe leader-queue', () => {
       await b.finished;
       expect(await site.consumers()).toEqual(['a']);
       expect(await site.queue.getJobCounts()).toMatchObject({
-        completed: 3 * BATCH + 2,
+        completed: 4 * BATCH + 2,
         failed: 0,
       });
     });
