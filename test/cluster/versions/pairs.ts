@@ -18,7 +18,7 @@ const OLDER_KUBERNETES = [
  */
 const OLDER_ETCD = { version: '3.5.12', under: ['1.34', '1.36'] };
 /** The version of kine, and the Kubernetes versions to test with kine. kine is the storage backend of k3s. */
-const KINE = { version: '0.17.6', under: ['1.36'] };
+const KINE = { version: '0.17.8', under: ['1.36'] };
 
 type StorageKind = 'etcd' | 'kine';
 
