@@ -36,6 +36,8 @@ export class OverduePolicy {
    */
   readonly #peaks = new Map<RequestKind['method'] | 'all', Latency>();
   #latest: Latency | undefined;
+  readonly #overdueCounters = new Set<() => void>();
+  #cancelSharedStep: (() => void) | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -69,7 +71,6 @@ export class OverduePolicy {
   schedule(request: RequestKind, sentAt: number, onOverdue: () => void): OverdueTimer {
     let waitedMs = 0;
     let since = sentAt;
-    let isOverdue = false;
     const count = (): void => {
       const now = this.#clock.now();
       if (now - since <= 1.5 * STEP_MS) waitedMs += now - since;
@@ -77,10 +78,9 @@ export class OverduePolicy {
     };
     const step = (): void => {
       count();
-      cancel = this.#clock.schedule(STEP_MS, step);
-      if (isOverdue || Math.ceil(waitedMs) < this.limitMs(request, since)) return;
-      isOverdue = true;
-      onOverdue();
+      const isOverdue = Math.ceil(waitedMs) >= this.limitMs(request, since);
+      cancel = isOverdue ? this.#keepCounting(count) : this.#clock.schedule(STEP_MS, step);
+      if (isOverdue) onOverdue();
     };
     let cancel = this.#clock.schedule(STEP_MS, step);
     return {
@@ -90,6 +90,23 @@ export class OverduePolicy {
         return waitedMs;
       },
     };
+  }
+
+  /** Overdue requests share one timer, because an outage can leave thousands of them open. */
+  #keepCounting(count: () => void): () => void {
+    if (this.#overdueCounters.size === 0) this.#scheduleSharedStep();
+    this.#overdueCounters.add(count);
+    return () => {
+      this.#overdueCounters.delete(count);
+      if (this.#overdueCounters.size === 0) this.#cancelSharedStep?.();
+    };
+  }
+
+  #scheduleSharedStep(): void {
+    this.#cancelSharedStep = this.#clock.schedule(STEP_MS, () => {
+      for (const count of this.#overdueCounters) count();
+      this.#scheduleSharedStep();
+    });
   }
 }
 
