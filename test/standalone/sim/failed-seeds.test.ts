@@ -10,6 +10,9 @@ const FAILED_SEEDS = [
     scenario: 'servers',
     rule: 'a pause of the process does not count as latency',
   },
+  { seed: 100001, scenario: 'availability', rule: 'a connection that has just responded works' },
+  { seed: 100055, scenario: 'outages', rule: 'overdue requests share a timer' },
+  { seed: 100067, scenario: 'outages', rule: 'overdue requests share a timer' },
 ];
 
 for (const { seed, scenario, rule } of FAILED_SEEDS) {

@@ -29,3 +29,13 @@ for (const scenario of SCENARIOS) {
     expect(failure && renderFailure(failure, 200)).toBeUndefined();
   });
 }
+
+// A seed of this scenario draws only some of its faults and one of its TTLs.
+it.each(Array.from({ length: 19 }, (_, index) => index + 2))(
+  'availability, seed %i: a healthy holder loses nothing',
+  { tags: 'long' },
+  async (seed) => {
+    const { failure } = await simulate(seed, 'availability');
+    expect(failure && renderFailure(failure, 200)).toBeUndefined();
+  },
+);

@@ -61,7 +61,7 @@ export class FaultyServer {
   }
 }
 
-function never(): Promise<never> {
+export function never(): Promise<never> {
   return new Promise(() => undefined);
 }
 

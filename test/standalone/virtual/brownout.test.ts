@@ -40,6 +40,19 @@ describe('a fleet on a server with little CPU time', () => {
   });
 });
 
+it.each(['leader', 'holder'] as const)(
+  'a %s loses no hold if its connections deliver renewals but no responses',
+  async (kind) => {
+    const { lostHolds, connectionsInOutage } = await runFleet({
+      kind,
+      outage: 'one-way',
+      seconds: 20,
+    });
+    expect(connectionsInOutage).toBeGreaterThanOrEqual(1);
+    expect(lostHolds).toBe(0);
+  },
+);
+
 describe('the backoff of connections', { tags: 'long' }, () => {
   it.each(['leader', 'holder'] as const)(
     'limits a %s to about ten connections in 30 s of silence',

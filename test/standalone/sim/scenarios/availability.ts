@@ -10,6 +10,8 @@ import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
 const PHASES = 12;
+/** Little more than a round trip, so that nearly every renewal starts on a dead connection. */
+const IDLE_TIMEOUT_MS = 25;
 const LOSSES = new Set([
   'session-lost',
   'lost',
@@ -51,6 +53,21 @@ function slowWrites(latency: () => number, random: Random): Phase {
   };
 }
 
+/** A load balancer forgets idle connections. So a request needs a new one, or one that has just responded. */
+function deadIdleConnections(random: Random): Phase {
+  const fault: Fault = { kind: random() < 0.5 ? 'lose-request' : 'lose-answer' };
+  const worksUntil = new Map<string, number>();
+  return {
+    duration: 60_000,
+    fault: ({ at, process, lane = 'requests', needsNewConnection }) => {
+      const pool = `${process} ${lane}`;
+      if (!needsNewConnection && at > (worksUntil.get(pool) ?? -Infinity)) return fault;
+      worksUntil.set(pool, at + IDLE_TIMEOUT_MS);
+      return undefined;
+    },
+  };
+}
+
 const KINDS: Readonly<Record<string, (limits: Limits, random: Random) => Phase>> = {
   'slow-writes': ({ writeMs }, random) => slowWrites(() => writeMs, random),
   'jittery-writes': ({ writeMs }, random) => slowWrites(() => writeMs * random(), random),
@@ -70,14 +87,7 @@ const KINDS: Readonly<Record<string, (limits: Limits, random: Random) => Phase>>
     );
     return { duration, fault: (request) => (READS.has(request.verb) ? undefined : fault(request)) };
   },
-  // Only a new connection works, for example because a load balancer has forgotten the idle ones.
-  'dead-connections': (_, random) => {
-    const fault: Fault = { kind: random() < 0.5 ? 'lose-request' : 'lose-answer' };
-    return {
-      duration: 60_000,
-      fault: ({ needsNewConnection }) => (needsNewConnection ? undefined : fault),
-    };
-  },
+  'dead-connections': (_, random) => deadIdleConnections(random),
 };
 
 /**

@@ -1,14 +1,15 @@
 import type { ApiAnswer, ApiRequest } from '../../../../src/testing/api-server/api-request.ts';
 import { TestCluster } from '../../../../src/testing/test-cluster.ts';
 import { Connection } from '../connection.ts';
-import { rejection } from '../server.ts';
+import { never, rejection } from '../server.ts';
 import { sleep } from '../virtual-globals.ts';
 
 /**
  * - `stall`: the server accepts connections, and serves them afterwards.
  * - `hang`: no connection from before the end ever gets a response.
+ * - `one-way`: the open connections still deliver requests, but no responses. New connections work.
  */
-export type Outage = 'stall' | 'hang' | 'refused' | 429 | 503;
+export type Outage = 'stall' | 'hang' | 'one-way' | 'refused' | 429 | 503;
 
 /** A request waits for the CPU several times, on its way to etcd and back. */
 const SLICES_PER_REQUEST = 3;
@@ -26,12 +27,14 @@ export class WeakServer {
   readonly #handler = new TestCluster().handler;
   readonly #authorization = `Bearer ${this.#handler.tokens.ofUser('admin')}`;
   readonly #alive = new Set<Connection>();
+  #oneWay = new Set<Connection>();
   #outage: { readonly kind: Outage; readonly ended: Promise<void> } | undefined;
   #busyUntil = 0;
 
   async fail(kind: Outage, durationMs: number): Promise<void> {
     if (kind === 'refused') for (const connection of this.#alive) connection.destroy();
     if (kind === 'hang') this.#alive.clear();
+    if (kind === 'one-way') this.#oneWay = new Set(this.#alive);
     this.#outage = { kind, ended: sleep(durationMs) };
     await this.#outage.ended;
     this.#outage = undefined;
@@ -60,7 +63,8 @@ export class WeakServer {
     const kind = this.#outage?.kind;
     if (typeof kind === 'number') return rejection(kind, kind === 429 ? 1 : undefined);
     const headers = { ...request.headers, authorization: this.#authorization };
-    return this.#handler.handle({ ...request, headers });
+    const response = this.#handler.handle({ ...request, headers });
+    return this.#oneWay.has(connection) ? never() : response;
   }
 
   async #compute(requests: number): Promise<void> {
