@@ -17,4 +17,25 @@ export const APPROVED: readonly Approval[] = [
       title: 'requestRelease and resize succeed',
     },
   },
+  {
+    kind: 'correction',
+    change: 'A pause of the process does not delay the report of the next outage.',
+    programs: /^generated callers 37 of write\.run in Leases$/,
+    facts: / emits api-trouble, first at \(ms\) falls$/,
+    test: {
+      file: 'standalone/unit/circuit-breaker.test.ts',
+      title: 'does not count a pause of the process as latency of the server',
+    },
+  },
+  {
+    kind: 'correction',
+    change:
+      "The timeout of a candidate's read grows in an outage, so that read is more often pending at its end.",
+    programs: /^@LeaderOnly with @Locked ignores its signal, in an outage, /,
+    facts: /^self sends GET leader rises$/,
+    test: {
+      file: 'standalone/virtual/slow-control-plane.test.ts',
+      title: 'no read of a candidate times out if the API server is slow after an outage',
+    },
+  },
 ];

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { checkElections } from '../../../src/admin/doctor/check-elections.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { electionTimes, type ElectionOptions } from '../../../src/primitives/election/options.ts';
@@ -33,6 +33,25 @@ it('a hedged renewal that conflicts reads the Lease on the connection that has r
     { verb: 'get', needsNewConnection: false },
   ]);
   expect(term.valid).toBe(true);
+});
+
+it('no read of a candidate times out if the API server is slow after an outage', async () => {
+  const { world, time, a } = new World();
+  world.injectEach(({ verb }) => verb === 'watch', { kind: 'lose-request' });
+  const heal = world.inject(() => ({ kind: 'lose-request' }));
+  const leading = a.lead(a.election('x'));
+  await time.advance(30_000);
+  heal();
+  world.injectEach(on('a', 'get', 'x'), { kind: 'slow', there: 1, back: 2_000 });
+  const { mock } = vi.spyOn(a.requests, 'request');
+  await time.settled(leading);
+  await time.advance(5_000);
+  // The end of the campaign aborts a poll that is still in flight.
+  const reads = mock.calls.flatMap(([{ method, path, signal }], index) =>
+    method === 'GET' && path.endsWith('/x') && !signal?.aborted ? [mock.settledResults[index]] : [],
+  );
+  expect(reads.length).toBeGreaterThan(0);
+  for (const read of reads) expect(read).toMatchObject({ value: { status: 404 } });
 });
 
 describe.each([
