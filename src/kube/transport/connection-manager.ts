@@ -119,7 +119,9 @@ export class ConnectionManager implements ConnectionBackoff {
     const call = this.#endpoint.call(method, path, headers, this.#sockets.agent(lane));
     if (lane !== 'watches') {
       this.#inFlight += 1;
-      if (!call.reusedSocket) call.once('socket', this.#onNewSocket);
+      call.once('socket', (socket) => {
+        if (!call.reusedSocket) this.#onNewSocket(socket);
+      });
     }
     // Behind a load balancer, the next connection may reach a healthy replica of the API server.
     return call.once('response', ({ statusCode = 0 }) => {
@@ -180,10 +182,10 @@ export class ConnectionManager implements ConnectionBackoff {
   }
 
   /** A connection counts only once TCP has connected. Until then, it costs the server nothing. */
-  readonly #onNewSocket = (socket: Socket): void => {
+  #onNewSocket(socket: Socket): void {
     if (socket.connecting) socket.once('connect', () => this.#onDial());
     else this.#onDial();
-  };
+  }
 
   #onDial(): void {
     const lastAt = this.#clock.now();

@@ -1,4 +1,4 @@
-import type { ClientRequest } from 'node:http';
+import type { Socket } from 'node:net';
 
 /**
  * The latest TLS session ticket of one set of TLS settings. A resumed handshake spares the server its signature. Node's
@@ -11,16 +11,14 @@ export class TlsSession {
     return this.#ticket;
   }
 
-  /** Takes the tickets of the new connection of this request. */
-  follow(request: ClientRequest): void {
-    request.once('socket', (socket) => {
-      // The ticket may be why the peer fails the handshake. The errors of cancelled requests have no code.
-      const onHandshakeError = ({ code }: NodeJS.ErrnoException): void => {
-        if (code !== undefined) this.#ticket = undefined;
-      };
-      socket.on('error', onHandshakeError);
-      socket.once('secureConnect', () => socket.off('error', onHandshakeError));
-      socket.on('session', (ticket: Buffer) => (this.#ticket = ticket));
-    });
+  /** Takes the tickets of a new connection. */
+  follow(socket: Socket): void {
+    // The ticket may be why the peer fails the handshake. The errors of cancelled requests have no code.
+    const onHandshakeError = ({ code }: NodeJS.ErrnoException): void => {
+      if (code !== undefined) this.#ticket = undefined;
+    };
+    socket.on('error', onHandshakeError);
+    socket.once('secureConnect', () => socket.off('error', onHandshakeError));
+    socket.on('session', (ticket: Buffer) => (this.#ticket = ticket));
   }
 }
