@@ -13,6 +13,7 @@ const FAILED_SEEDS = [
   { seed: 100001, scenario: 'availability', rule: 'a connection that has just responded works' },
   { seed: 100055, scenario: 'outages', rule: 'overdue requests share a timer' },
   { seed: 100067, scenario: 'outages', rule: 'overdue requests share a timer' },
+  { seed: 71, scenario: 'servers', rule: 'a slow response delays the detection of an outage' },
 ];
 
 for (const { seed, scenario, rule } of FAILED_SEEDS) {

@@ -4,6 +4,14 @@ import { Violation } from './violation.ts';
 export const WINDOW_MS = 5_000;
 /** How long a process may take to notice that the API server does not respond. */
 export const DETECTION_MS = 3_000;
+/** A slow response delays that for this long. See `docs/protocol/progress.md`. */
+export const LATENCY_WINDOW_MS = 30_000;
+const MAX_DETECTION_MS = 17_500;
+
+/** The detection time grows like the limit for overdue requests: from 1 s to three times the latency. */
+export function detectionMsAfter(latencyMs: number): number {
+  return Math.min(MAX_DETECTION_MS, DETECTION_MS * Math.max(1, (3 * latencyMs) / 1_000));
+}
 
 /** What a process uses at one moment. Requests are those of the current window. */
 export interface Usage {
@@ -11,7 +19,7 @@ export interface Usage {
   /** Open watches, and requests without an outcome, whether they were sent or not. */
   readonly 'pending operations': number;
   readonly 'failed requests': number;
-  /** Requests other than renewals, sent when the API server had not responded for {@link DETECTION_MS}. */
+  /** Requests other than renewals, sent when the API server had not responded for {@link detectionMsAfter}. */
   readonly 'requests in an outage': number;
 }
 

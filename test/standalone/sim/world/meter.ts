@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { Requests } from '../../../../src/kube/transport/transport.ts';
-import { DETECTION_MS } from '../invariants/budget.ts';
+import { DETECTION_MS, detectionMsAfter, LATENCY_WINDOW_MS } from '../invariants/budget.ts';
 import type { SentRequest } from './network.ts';
 
 /** Counts what the callers of one process want, and what the library has pending for them. */
@@ -59,11 +59,23 @@ export class TrafficMeter {
   inOutage = 0;
   /** When the process sent the first request after the API server's last response. */
   unansweredSince: number | undefined;
+  #slowResponses: { readonly until: number; readonly detectionMs: number }[] = [];
 
   sent({ at, lane = 'requests' }: SentRequest): void {
     this.inFlight += 1;
     this.unansweredSince ??= at;
-    if (lane === 'requests' && at > this.unansweredSince + DETECTION_MS) this.inOutage += 1;
+    const since = this.unansweredSince;
+    if (lane !== 'requests' || at <= since + DETECTION_MS) return;
+    this.#slowResponses = this.#slowResponses.filter(({ until }) => since < until);
+    if (this.#slowResponses.every(({ detectionMs }) => at > since + detectionMs))
+      this.inOutage += 1;
+  }
+
+  /** @param delayMs - the delay in the network, which excludes pauses of the process */
+  responded(at: number, delayMs: number): void {
+    const detectionMs = detectionMsAfter(delayMs);
+    if (detectionMs > DETECTION_MS)
+      this.#slowResponses.push({ until: at + LATENCY_WINDOW_MS, detectionMs });
   }
 
   ended(outcome: Outcome<unknown>): void {

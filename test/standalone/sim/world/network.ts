@@ -95,6 +95,7 @@ export class Network {
     this.#world.requests.push(request);
     this.traffic.sent(request);
     const fault = this.#world.faultOf(request);
+    const { there, back } = fault?.kind === 'slow' ? fault : this.slowness;
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<T>): void => {
         if (trip.over) {
@@ -106,6 +107,7 @@ export class Network {
         signal?.removeEventListener('abort', abort);
         this.#world.answered(request, outcome.kind === 'done');
         this.traffic.ended(outcome);
+        if (outcome.kind !== 'unknown') this.traffic.responded(this.#world.time.now, there + back);
         resolve(outcome);
       };
       const abort = (): void => settle(unknown('aborted'));
