@@ -15,6 +15,12 @@ const CONTENTS = [
   '/apis/rbac.authorization.k8s.io/v1/namespaces/{namespace}/roles',
 ];
 
+/**
+ * The API server deletes the objects of a collection one by one, and ends a request after 60 s. Under load, that is too
+ * short for a few hundred objects.
+ */
+export const DELETE_PAGE_SIZE = 50;
+
 /** Everything that another process needs to use a running cluster. Serializable as JSON. */
 export interface ClusterConnection {
   readonly url: string;
@@ -99,9 +105,7 @@ export class ClusterAccess extends ApiClient {
     const path = `/api/v1/namespaces/${name}`;
     await this.expect('DELETE', path);
     for (const collection of CONTENTS) {
-      // No kubelet runs here to confirm that a Pod has stopped, so Pods are only removed if the grace period is 0.
-      const target = `${collection.replace('{namespace}', name)}?gracePeriodSeconds=0`;
-      await this.#expectOneOf([200, 404], 'DELETE', target);
+      await this.#deleteCollection(collection.replace('{namespace}', name));
     }
     const namespace = await this.request<object>('GET', path);
     if (namespace.status === 404) return;
@@ -156,14 +160,25 @@ export class ClusterAccess extends ApiClient {
     return this.connection.adminCertificate ?? { token: this.adminToken };
   }
 
+  async #deleteCollection(collection: string): Promise<void> {
+    // No kubelet runs here to confirm that a Pod has stopped, so Pods are only removed if the grace period is 0.
+    const path = `${collection}?gracePeriodSeconds=0&limit=${String(DELETE_PAGE_SIZE)}`;
+    let token = '';
+    do {
+      const page = await this.#expectOneOf([200, 404], 'DELETE', `${path}&continue=${token}`);
+      token = (page as { metadata?: { continue?: string } }).metadata?.continue ?? '';
+    } while (token !== '');
+  }
+
   async #expectOneOf(
     statuses: readonly number[],
     method: Method,
     path: string,
     sent?: unknown,
-  ): Promise<void> {
+  ): Promise<unknown> {
     const { status, body } = await this.request(method, path, sent);
     if (!statuses.includes(status)) throw new ApiRequestError(`${method} ${path}`, status, body);
+    return body;
   }
 
   /** Closes the connections of this process to the cluster. */

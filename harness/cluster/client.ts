@@ -78,21 +78,19 @@ export class ApiClient {
     body?: unknown,
     options: RequestOptions = {},
   ): Promise<ApiResponse<Body>> {
-    const timeout = AbortSignal.timeout(options.timeoutMilliseconds ?? defaultTimeoutMilliseconds);
+    const { timeoutMilliseconds = defaultTimeoutMilliseconds } = options;
+    const timeout = AbortSignal.timeout(timeoutMilliseconds);
     const signal =
       options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout]);
-    const response = await this.open(method, path, body, { ...options, signal });
-    const chunks: Buffer[] = [];
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      chunks.push(chunk);
+    try {
+      return await readResponse<Body>(await this.open(method, path, body, { ...options, signal }));
+    } catch (cause) {
+      if (!timeout.aborted) throw cause;
+      // Node's AbortError names neither the request nor its caller.
+      throw new Error(`${method} ${path} timed out after ${String(timeoutMilliseconds)} ms`, {
+        cause,
+      });
     }
-    const text = Buffer.concat(chunks).toString('utf8');
-    const isJson = response.headers['content-type']?.includes('json') ?? false;
-    return {
-      status: response.statusCode ?? 0,
-      headers: response.headers,
-      body: (isJson && text !== '' ? JSON.parse(text) : text) as Body,
-    };
   }
 
   /** Like {@link request}, but throws unless the status is a success. */
@@ -170,6 +168,20 @@ export class ApiClient {
 
 function authorization(token: string | undefined): { authorization?: string } {
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+async function readResponse<Body>(response: IncomingMessage): Promise<ApiResponse<Body>> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+  }
+  const text = Buffer.concat(chunks).toString('utf8');
+  const isJson = response.headers['content-type']?.includes('json') ?? false;
+  return {
+    status: response.statusCode ?? 0,
+    headers: response.headers,
+    body: (isJson && text !== '' ? JSON.parse(text) : text) as Body,
+  };
 }
 
 async function* parsed<ApiObject>(
