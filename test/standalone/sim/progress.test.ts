@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { BudgetChecker } from './budget-checker.ts';
 import { LivenessChecker } from './invariants/progress.ts';
+import { TrafficMeter } from './world/meter.ts';
 import { World } from './world/world.ts';
 
 const BOUNDS = { idleMs: 10_000, handoverMs: 1_000, joinMs: 1_000 };
@@ -60,3 +61,22 @@ it('allows timers for pending calls, but not for calls that have ended', async (
   for (const end of calls) end();
   await expect(world.time.advance(20_000)).rejects.toMatchObject({ invariant: 'budget' });
 });
+
+it.each([
+  { latencyMs: 300, ageMs: 0, detectionMs: 3_000 },
+  { latencyMs: 1_000, ageMs: 0, detectionMs: 9_000 },
+  { latencyMs: 1_000, ageMs: 29_999, detectionMs: 9_000 },
+  { latencyMs: 1_000, ageMs: 30_000, detectionMs: 3_000 },
+  { latencyMs: 10_000, ageMs: 0, detectionMs: 17_500 },
+])(
+  'allows $detectionMs ms to detect an outage that starts $ageMs ms after a response that took $latencyMs ms',
+  ({ latencyMs, ageMs, detectionMs }) => {
+    const meter = new TrafficMeter();
+    meter.responded(0, latencyMs);
+    const counts = [0, detectionMs, detectionMs + 1].map((sinceMs) => {
+      meter.sent({ at: ageMs + sinceMs, process: 'a', verb: 'get', name: 'x', body: undefined });
+      return meter.inOutage;
+    });
+    expect(counts).toEqual([0, 0, 1]);
+  },
+);
