@@ -80,3 +80,21 @@ it.each([
     expect(counts).toEqual([0, 0, 1]);
   },
 );
+
+it('reports a hot loop of reads within one call, but not one read for each call', async () => {
+  const world = new World();
+  const caller = world.process('a');
+  const read = () => {
+    world.answered({ at: 0, process: 'a', verb: 'get', name: 'x', body: undefined }, true);
+  };
+  for (let calls = 0; calls < 1_000; calls += 1) {
+    const end = caller.waits('x');
+    read();
+    end();
+  }
+  caller.waits('x');
+  for (let reads = 0; reads < 150; reads += 1) caller.host.schedule(1, read);
+  await world.time.advance(10);
+  caller.host.schedule(1, read);
+  await expect(world.time.advance(10)).rejects.toMatchObject({ invariant: 'requests' });
+});

@@ -16,8 +16,8 @@ interface Series {
 export class HotLoopDetector {
   readonly #series = new Map<string, Series>();
 
-  /** Offsets one failure of the same kind of write: on a busy lock, a write often conflicts once and then succeeds. */
-  succeeded(what: string): void {
+  /** Takes one request off the current count. It gives no credit for later requests. */
+  offset(what: string): void {
     const series = this.#series.get(what);
     if (series && series.count > 0) series.count -= 1;
   }

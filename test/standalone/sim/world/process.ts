@@ -148,6 +148,7 @@ export class VirtualProcess {
   waits(name: string): () => void {
     const endWait = this.#world.progress.waits(name, () => this.host.awake, this.name);
     const endUse = this.meter.use(name);
+    this.#world.called(this.name, name);
     return () => {
       endWait();
       endUse();
@@ -184,6 +185,7 @@ export class VirtualProcess {
     spec?: HoldSpec,
   ): Promise<Held | undefined> {
     const over = this.meter.use(lock);
+    this.#world.called(this.name, lock);
     try {
       const held = await this.#tried(lock, options, spec);
       return held && this.#tracked(lock, held, spec);

@@ -211,10 +211,16 @@ export class World {
     }
   }
 
+  /** @internal Allows one read of the Lease for a new call: many short calls are not a hot loop of the library. */
+  called(process: string, name: string): void {
+    this.#futile.offset(`${process} get ${name}`);
+  }
+
   /** @internal Called when the process has received a response, or its request has failed. */
   answered({ process, verb, name }: SentRequest, isDone: boolean): void {
     const what = `${process} ${verb} ${name}`;
-    if (isDone && !READS.has(verb)) this.#futile.succeeded(what);
+    // On a busy lock, a write often conflicts once and then succeeds.
+    if (isDone && !READS.has(verb)) this.#futile.offset(what);
     else this.check(() => this.#futile.sent(what, this.time.now));
   }
 
