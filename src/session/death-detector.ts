@@ -104,10 +104,15 @@ export class DeathDetector {
    * Tries to prove that the entry's session is dead, and then waits for the lock-delay; see
    * {@link WatchedSession.proveDead}. Returns whether the entry may be removed from the lock.
    */
-  async provenDeadNow(entry: Entry, lock: string, signal?: AbortSignal): Promise<boolean> {
-    await this.#sessionOf(entry, lock).proveDead(entry, signal);
+  async provenDeadNow(
+    entry: Entry,
+    lock: string,
+    signal?: AbortSignal,
+    waitSignal = signal,
+  ): Promise<boolean> {
+    await this.#sessionOf(entry, lock).proveDead(entry, signal, waitSignal);
     const left = this.delayLeft(entry);
-    if (left > 0) await pause(this.#deps.clock, left, signal);
+    if (left > 0) await pause(this.#deps.clock, left, waitSignal);
     return this.isDead(entry);
   }
 

@@ -197,19 +197,22 @@ export class WatchedSession {
    *
    * The method waits in only two cases: the session is missing, or its last renewal is over two TTLs old by the API
    * server's clock. Concurrent calls with the same signal share their API requests.
+   *
+   * @param waitSignal - ends the wait without cancelling a request, which would close its connection. It must also
+   *   abort when `signal` does
    */
-  async proveDead(entry: Entry, signal?: AbortSignal): Promise<void> {
+  async proveDead(entry: Entry, signal?: AbortSignal, waitSignal = signal): Promise<void> {
     if (this.#isDead()) return;
     this.#trackEntry(entry);
-    let proof = this.#proofs.get(signal);
+    let proof = this.#proofs.get(waitSignal);
     if (!proof) {
-      proof = this.#prove(signal).finally(() => this.#proofs.delete(signal));
-      this.#proofs.set(signal, proof);
+      proof = this.#prove(signal, waitSignal).finally(() => this.#proofs.delete(waitSignal));
+      this.#proofs.set(waitSignal, proof);
     }
     await proof;
   }
 
-  async #prove(signal: AbortSignal | undefined): Promise<void> {
+  async #prove(signal?: AbortSignal, waitSignal?: AbortSignal): Promise<void> {
     const first = await this.#read(signal);
     if (!first || this.#isDead() || this.#isOfPod) return;
     const wait = this.#untilProven(first.lease, first.serverTime);
@@ -217,8 +220,8 @@ export class WatchedSession {
     if (wait === undefined) return;
     if (wait > 0) {
       const before = this.#observation.seen;
-      await pause(this.#deps.clock, wait, signal);
-      if (signal?.aborted || !(await this.#read(signal))) return;
+      await pause(this.#deps.clock, wait, waitSignal);
+      if (waitSignal?.aborted || !(await this.#read(signal))) return;
       if (this.#observation.seen !== before) return;
     }
     await this.#declareDead();

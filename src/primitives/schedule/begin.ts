@@ -9,11 +9,12 @@ import {
 } from '../../protocol/schedule.ts';
 import { MARGIN } from '../../protocol/validity.ts';
 import { GRACE_MS } from './live-run.ts';
-import { readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
+import { hasLeftRecord, readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
 import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
 import { passingError } from '../../kube/status-error.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
+import { linked, UNWANTED } from '../../util/abort.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 
 /** The result of an attempt to begin a run. */
@@ -59,7 +60,7 @@ export async function tryStartRun(
   const isScheduledTick = pendingRun.tryNumber === 1 && pendingRun.request === undefined;
   if (isScheduledTick && isSkipped(record, pendingRun.tick)) return { kind: 'paused' };
   if (record.run && !(await isOver(target, record.run, signal))) {
-    return { kind: 'running', run: record.run };
+    return hasLeftRecord(target, record.run) ? AGAIN : { kind: 'running', run: record.run };
   }
   const delay = pendingRun.notBefore - clock.now();
   if (delay > 0) return { kind: 'too-soon', delay };
@@ -82,12 +83,37 @@ async function isOver(
   run: RunEntry,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { sessions, deaths } = target.context;
+  const { sessions } = target.context;
   const entry = entryOf(run);
   if (sessions.isCurrentEntry(entry)) return false;
   sessions.abandonStaleEntries([entry]);
   if (isOverdue(target, run)) return true;
-  return deaths.provenDeadNow(entry, target.name.original, signal);
+  return isProvenDead(target, run, signal);
+}
+
+/**
+ * Tries to prove that the run's process is dead, which can take a TTL. A caller that watches the record stops waiting
+ * as soon as the operator or another process has ended the run.
+ */
+async function isProvenDead(
+  target: ScheduleTarget,
+  run: RunEntry,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { context, name, view } = target;
+  const ended = new AbortController();
+  const wait = linked([signal, ended.signal]);
+  const check = (): void => {
+    if (hasLeftRecord(target, run)) ended.abort(UNWANTED);
+  };
+  const subscriptions = view.watching ? [view.subscribe(check), view.expectChange()] : [];
+  check();
+  try {
+    return await context.deaths.provenDeadNow(entryOf(run), name.original, signal, wait.signal);
+  } finally {
+    for (const unsubscribe of subscriptions) unsubscribe();
+    wait.unlink();
+  }
 }
 
 /**

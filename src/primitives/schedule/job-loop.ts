@@ -1,6 +1,5 @@
 import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
-import { unlessThrown } from '../../util/errors.ts';
 import {
   firstTry,
   MAX_START_DELAY_MS,
@@ -18,7 +17,7 @@ import {
 } from '../../protocol/schedule.ts';
 import { ticksAfter } from '../../protocol/ticks.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
-import { readSchedule, registerSchedule, type ScheduleTarget } from './target.ts';
+import { hasLeftRecord, readSchedule, registerSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 import { RunMonitor } from './run-monitor.ts';
@@ -236,21 +235,17 @@ export class JobLoop {
    * TTL, so that the caller can check whether the run is overdue.
    */
   async #whileRunning(run: RunEntry): Promise<void> {
-    const { id, ttl } = run;
     this.#runMonitor.follow(run);
     this.#setPolling(true);
-    const { view, ticks, clock, context } = this.#target;
+    const { ticks, clock, context } = this.#target;
     const entry = entryOf(run);
     const now = clock.now();
     const left = (ticks.next(now) ?? Infinity) - now;
     const isOver = (): boolean => {
       if (!context.sessions.isCurrentEntry(entry) && context.deaths.isDead(entry)) return true;
-      const state = view.state();
-      const lease = state?.lease;
-      const run = lease && unlessThrown(() => parseSchedule(lease).run);
-      return state !== undefined && run?.id !== id;
+      return hasLeftRecord(this.#target, run);
     };
-    await this.#pauseUntil(isOver, Math.min(ttl * 1_000, left));
+    await this.#pauseUntil(isOver, Math.min(run.ttl * 1_000, left));
   }
 
   /** Polls while a run is pending, in case the watch is dead. An idle job needs no poll, because each tick reads the Lease. */

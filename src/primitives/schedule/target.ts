@@ -1,6 +1,11 @@
 import type { LeaseName } from '../../protocol/lease-name.ts';
 import type { Deps } from '../../util/deps.ts';
-import { type Plan, parseSchedule, type ScheduleRecord } from '../../protocol/schedule.ts';
+import {
+  type Plan,
+  parseSchedule,
+  type RunEntry,
+  type ScheduleRecord,
+} from '../../protocol/schedule.ts';
 import type { StatusReader } from '../../protocol/status.ts';
 import type { Ticks } from '../../protocol/ticks.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
@@ -14,6 +19,7 @@ import type { Observation } from '../../util/observation.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { compareAndSwap, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { isAborted } from '../../util/abort.ts';
+import { unlessThrown } from '../../util/errors.ts';
 import { changeAtStart } from '../../protocol/schedule-change.ts';
 import { newSchedule, withChange } from '../../protocol/schedule-writes.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
@@ -41,6 +47,14 @@ export interface ScheduleTarget {
   readonly retryPolicy: RetryPolicy;
   /** The cached view of the record, which is watched while the job loop runs. */
   readonly view: LeaseView;
+}
+
+/** Whether the cached record no longer lists the run. This is a reason to read the record again, not a proof. */
+export function hasLeftRecord({ view }: ScheduleTarget, { id }: RunEntry): boolean {
+  const state = view.state();
+  const lease = state?.lease;
+  const run = lease && unlessThrown(() => parseSchedule(lease).run);
+  return state !== undefined && run?.id !== id;
 }
 
 /**

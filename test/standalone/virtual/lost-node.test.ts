@@ -9,6 +9,7 @@ import {
   UNKNOWN_CONTAINER,
 } from '../../../src/protocol/lease.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import {
   failures,
   intercept,
@@ -275,6 +276,26 @@ describe('with a TTL of half an hour, the out-of-service taint', () => {
     expect(world.lease('x') !== undefined).toBe(lockDelay > 0);
     await world.time.advance(SILENCE_MS + 5 * MINUTE);
     expect(world.lease('x')).toBeUndefined();
+  });
+
+  test('moves a job whose standby has already found the session deleted', async () => {
+    const runJob = async ({ name, leasehold }: TestPod): Promise<void> => {
+      const job = leasehold.once('report', { every: '1m', atMost: '2h', catchUp: 'last' });
+      void job.run(({ signal }) => {
+        taken.push(name);
+        return untilAborted(signal);
+      });
+      await world.time.advance(MINUTE);
+    };
+    const pod = world.process('holder', (await world.pod('holder')).uid, 'main', HALF_AN_HOUR);
+    await runJob(pod);
+    await runJob(world.process('standby', ''));
+    await world.deletePod(await lose(pod));
+    await world.time.advance(MINUTE);
+    expect(taken).toEqual(['holder']);
+    node.taint = OUT_OF_SERVICE;
+    await world.time.advance(SILENCE_MS);
+    expect(taken).toEqual(['holder', 'standby']);
   });
 
   test('ends the term of a Pod that was deleted before the operator led, and doctor reports the lock', async () => {

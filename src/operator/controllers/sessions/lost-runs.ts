@@ -5,8 +5,8 @@ import type { SessionRef } from '../../cache/lock-store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 
 /**
- * Records the runs of a dead session as lost. The other processes of a job watch its Lease, but read the session only
- * once per TTL. So this write starts a retry or a catch-up at once.
+ * Records the runs of a dead session as lost. The other processes of a job always watch its Lease, but not always the
+ * session. So this write starts a retry or a catch-up at once.
  */
 export async function endRunsOf(
   { jobs, apiOf, clock }: Context,

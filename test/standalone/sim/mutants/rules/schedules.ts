@@ -13,9 +13,9 @@ export const schedules: Rules = {
     rule: 'its session must be dead or have abandoned the attempt',
     without: 'A process treats an active run as lost, and starts the next one.',
     file: 'src/primitives/schedule/begin.ts',
-    find: 'return deaths.provenDeadNow(entry, target.name.original, signal);',
+    find: 'return isProvenDead(target, run, signal);',
     replace: `
-      await deaths.provenDeadNow(entry, target.name.original, signal);
+      await isProvenDead(target, run, signal);
       return true;
     `,
     shownBy: { scenario: 'jobs', seeds: [1, 40], breaks: ['overlap'] },
