@@ -38,4 +38,15 @@ export const APPROVED: readonly Approval[] = [
       title: 'no read of a candidate times out if the API server is slow after an outage',
     },
   },
+  {
+    kind: 'correction',
+    change:
+      'A standby stops its proof of death when the run ends, so it creates no session if another one has taken over.',
+    programs: /^generated callers 22 of job\.run$/,
+    facts: /^rival-a emits session-started, (first|last) at \(ms\) rises$/,
+    test: {
+      file: 'standalone/virtual/job-proof-of-death.test.ts',
+      title: 'continues as soon as that run is recorded as lost, and leaves no timer behind',
+    },
+  },
 ];
