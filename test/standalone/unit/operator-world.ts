@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { seeded } from '../../../harness/util/random.ts';
 import { Leasehold } from '../../../src/client/leasehold.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
@@ -10,6 +11,7 @@ import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost, wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
+import type { Random } from '../../../src/util/clock.ts';
 import type { LeaseholdEvent, RenewalObserver } from '../../../src/util/events.ts';
 
 const NAMESPACE = 'default';
@@ -43,12 +45,15 @@ export class OperatorWorld {
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;
   readonly #admin: DirectRequests;
+  readonly #random: Random;
   #containers = 0;
 
-  constructor() {
+  /** @param seed - decides, among other things, when watches reconnect and so deliver an event late */
+  constructor(seed = 1) {
+    this.#random = seeded(seed);
     this.handler = new ApiHandler({
       clock: new VirtualHost(this.time),
-      random: Math.random,
+      random: this.#random,
       tokenKey: randomBytes(16).toString('hex'),
     });
     const token = this.handler.tokens.ofUser('admin', ['system:masters']);
@@ -89,7 +94,7 @@ export class OperatorWorld {
     };
     const leasehold = new Leasehold(
       requests,
-      { clock: host, random: Math.random, observe: (event) => this.events.push(event), onRenewal },
+      { clock: host, random: this.#random, observe: (event) => this.events.push(event), onRenewal },
       { namespace: NAMESPACE, identity: { name, owner, container, isUnverified }, ttl },
       () => undefined,
     );
@@ -246,7 +251,7 @@ export class OperatorWorld {
     const operator = new Manager({
       requests,
       clock: host,
-      random: Math.random,
+      random: this.#random,
       report: (report) => reports.push(report),
       namespaces: undefined,
       stuckAfter: 20,

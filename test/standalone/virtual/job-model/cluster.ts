@@ -54,8 +54,8 @@ export class ModelCluster extends PodRemedyWorld {
     this.handler.tokens.ofUser('kubernetes', ['system:masters']),
   );
 
-  constructor(history: History, random: SeededRandom) {
-    super();
+  constructor(history: History, random: SeededRandom, seed: number) {
+    super(seed);
     this.history = history;
     this.random = random;
     this.podQuota = history.podQuota;

@@ -1,4 +1,4 @@
-import { seeded, seedOf } from '../../../../harness/util/random.ts';
+import { seedOf } from '../../../../harness/util/random.ts';
 import { SeededRandom } from '../../../../harness/util/seeded-random.ts';
 import { DeadlineCheck } from './check-deadlines.ts';
 import { carryOutRemedies, DiagnosisCheck } from './check-diagnosis.ts';
@@ -25,19 +25,14 @@ export interface Result {
 
 /** Runs the history of a seed until all work is done, or an invariant is violated. */
 export async function simulate(profile: Profile, seed: number): Promise<Result> {
-  // The world passes `Math.random` to the API server and to the operator.
-  const original = Math.random;
-  Math.random = seeded(seed);
   const random = new SeededRandom(seedOf(profile, seed));
-  const cluster = new ModelCluster(randomHistory(profile, random), random);
+  const cluster = new ModelCluster(randomHistory(profile, random), random, seed);
   try {
     await new Simulation(cluster).run();
     return { violation: undefined, trace: cluster.trace };
   } catch (error) {
     cluster.log(String(error));
     return { violation: String(error), trace: cluster.trace };
-  } finally {
-    Math.random = original;
   }
 }
 
