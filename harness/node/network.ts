@@ -1,5 +1,6 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
+import type { ClusterNetwork } from '../cluster/api-server.ts';
 import { runCommand } from './command.ts';
 
 /** The addresses of all Pods. Each node has a /24 of them. */
@@ -27,6 +28,19 @@ export async function connectRouter(pid: number): Promise<string> {
     `nft add rule inet router leaving oifname eth0 ip saddr != ${router} drop`,
   ]);
   return router;
+}
+
+/** Refuses connections to a port of the control plane until the result is disposed of. Only the host still reaches it. */
+export async function refuseConnections(
+  { address, prefix }: ClusterNetwork,
+  port: number,
+): Promise<AsyncDisposable> {
+  await runIn(prefix, [
+    'nft add table inet refusal',
+    'nft add chain inet refusal arriving { type filter hook input priority 0 ; }',
+    `nft add rule inet refusal arriving iifname != eth0 ip daddr ${address} tcp dport ${String(port)} reject with tcp reset`,
+  ]);
+  return { [Symbol.asyncDispose]: () => runIn(prefix, ['nft delete table inet refusal']) };
 }
 
 /** A node's only network link, which leads to the router. */

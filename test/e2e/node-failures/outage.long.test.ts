@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { refuseConnections } from '../../../harness/node/network.ts';
 import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
 import {
   ELECTION,
@@ -13,6 +14,8 @@ import {
   withTtl,
 } from '../../../harness/pods/holders/kinds.ts';
 import { taintOutOfService, untilUnreachable } from '../../../harness/pods/two-nodes.ts';
+import type { World } from '../../../harness/pods/world.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
 import { expectNoOverlap, type Pair, SCENARIO_TIMEOUT, startScenario } from './scenario.ts';
 
 const TTL_MS = 300_000;
@@ -31,11 +34,20 @@ async function expectReplacedBeforeExpiry(pairs: readonly Pair[], failedAt: numb
   }
 }
 
+/** Returns the names of the Leases that were renewed after a Unix time in milliseconds. */
+async function renewedSince(world: World, since: number) {
+  const path = world.path('/apis/coordination.k8s.io/v1', 'leases');
+  const { items } = await world.client.expect<{ items: Lease[] }>('GET', path);
+  return items
+    .filter(({ spec }) => Date.parse(spec?.renewTime ?? '') > since)
+    .map(({ metadata }) => metadata.name);
+}
+
 test(
   'with a TTL of 5 minutes, holders outlast 3.5 minutes without the API server, and dead ones are replaced before they expire',
   SCENARIO_TIMEOUT,
   async () => {
-    const { world, apiServer, directory, failing, pairs } = await startScenario(
+    const { world, apiServer, network, directory, failing, pairs } = await startScenario(
       KINDS.map((kind) => withTtl(kind, '5m')),
     );
     const killed = pairs.slice(-KILLED.length);
@@ -48,9 +60,14 @@ test(
     await apiServer.end();
     const stoppedAt = Date.now();
     for (const target of targets) process.kill(target, 'SIGKILL');
-    // The outage is the fault under test, so no event can end it earlier.
-    await sleep(OUTAGE_MS);
-    await apiServer.start();
+    {
+      // The server starts behind a firewall, so that its startup time does not lengthen the outage.
+      await using _ = await refuseConnections(network, apiServer.port);
+      await apiServer.start();
+      // The outage is the fault under test, so no event can end it earlier.
+      await sleep(stoppedAt + OUTAGE_MS - Date.now());
+      expect(await renewedSince(world, stoppedAt), 'renewals during the outage').toEqual([]);
+    }
 
     for (const { lock, holder } of [...healthy, member]) {
       await lock.untilHolds(holder, stoppedAt + VALIDITY_MS);

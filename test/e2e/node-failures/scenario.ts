@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process';
+import { glob, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { root } from '../../../harness/helm/helm.ts';
-import type { ApiServer } from '../../../harness/cluster/api-server.ts';
+import type { ApiServer, ClusterNetwork } from '../../../harness/cluster/api-server.ts';
 import type { LocalNode } from '../../../harness/node/node.ts';
 import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
 import { type HolderKind, SERVER_LOCK } from '../../../harness/pods/holders/kinds.ts';
@@ -25,6 +26,7 @@ export interface Pair {
 interface Scenario {
   readonly world: World;
   readonly apiServer: ApiServer;
+  readonly network: ClusterNetwork;
   readonly directory: string;
   /** The node that runs all holders and the leading operator. */
   readonly failing: LocalNode;
@@ -42,11 +44,12 @@ export async function startScenario(kinds: readonly HolderKind[]): Promise<Scena
   const values = served ? ['lockServers[0].name=orders'] : [];
   if (served?.ttl) values.push(`lockServers[0].ttl=${served.ttl}`);
   const cluster = await startTwoNodes(environment, node.archives, ...values);
-  const { world, apiServer, directory } = cluster;
+  const { world, apiServer, network, directory } = cluster;
   onTestFinished(async ({ task }) => {
     await using _ = cluster;
     if (task.result?.state !== 'fail') return;
-    console.error(world.logs.text(), await world.kubectl('get', 'nodes,pods,leases', '-o', 'wide'));
+    await printContainerLogs(directory);
+    console.error(await world.kubectl('get', 'nodes,pods,leases', '-o', 'wide'));
   });
   const { leading, standby } = await cluster.nodes();
   if (served) {
@@ -67,12 +70,21 @@ export async function startScenario(kinds: readonly HolderKind[]): Promise<Scena
   return {
     world,
     apiServer,
+    network,
     directory,
     failing: leading,
     pairs,
     programs: pairs.filter(({ lock }) => lock.kind.uses !== 'pod-lock'),
     podLocks: pairs.filter(({ lock }) => lock.kind.uses === 'pod-lock'),
   };
+}
+
+/** Reads the nodes' files, because log streams end when a node or the API server fails. */
+async function printContainerLogs(directory: string): Promise<void> {
+  for await (const file of glob('*/kubelet/logs/**/*.log', { cwd: directory })) {
+    const text = await readFile(join(directory, file), 'utf8').catch(String);
+    if (text) console.error(`${file}:\n${text}`);
+  }
 }
 
 /** Waits until the original holder, or the original waiter, of each pair records that it holds the lock. */
