@@ -214,7 +214,7 @@ describe('with an operator and default settings', () => {
 it("a standby releases the Lease of the operator's killed leader, and of no other election", async () => {
   const replica = async (name: string): Promise<TestPod> => {
     const pod = await world.pod(name);
-    const deps = { requests: pod.requests, clock: pod.host, random: Math.random };
+    const deps = { requests: pod.requests, clock: pod.host, random: world.nextRandom };
     const manager = new Manager({
       ...deps,
       report: () => undefined,

@@ -44,16 +44,16 @@ export class OperatorWorld {
   readonly events: LeaseholdEvent[] = [];
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;
+  readonly nextRandom: Random;
   readonly #admin: DirectRequests;
-  readonly #random: Random;
   #containers = 0;
 
   /** @param seed - decides, among other things, when watches reconnect and so deliver an event late */
   constructor(seed = 1) {
-    this.#random = seeded(seed);
+    this.nextRandom = seeded(seed);
     this.handler = new ApiHandler({
       clock: new VirtualHost(this.time),
-      random: this.#random,
+      random: this.nextRandom,
       tokenKey: randomBytes(16).toString('hex'),
     });
     const token = this.handler.tokens.ofUser('admin', ['system:masters']);
@@ -94,7 +94,12 @@ export class OperatorWorld {
     };
     const leasehold = new Leasehold(
       requests,
-      { clock: host, random: this.#random, observe: (event) => this.events.push(event), onRenewal },
+      {
+        clock: host,
+        random: this.nextRandom,
+        observe: (event) => this.events.push(event),
+        onRenewal,
+      },
       { namespace: NAMESPACE, identity: { name, owner, container, isUnverified }, ttl },
       () => undefined,
     );
@@ -251,7 +256,7 @@ export class OperatorWorld {
     const operator = new Manager({
       requests,
       clock: host,
-      random: this.#random,
+      random: this.nextRandom,
       report: (report) => reports.push(report),
       namespaces: undefined,
       stuckAfter: 20,

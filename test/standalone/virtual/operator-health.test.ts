@@ -27,7 +27,7 @@ function replica(world: PodLockWorld, pods: object | undefined, namespaces?: str
   });
   const events = new EventWriter(requests, clock);
   const manager = new Manager({
-    ...{ requests, clock, random: Math.random, namespaces, stuckAfter: 0, podLocks: true },
+    ...{ requests, clock, random: world.nextRandom, namespaces, stuckAfter: 0, podLocks: true },
     report: (report) => events.report(report),
   });
   const election = leasehold.election(ELECTION, ELECTION_TIMES);

@@ -28,7 +28,7 @@ function start(name: string, namespace = 'default') {
   const identity = { name, owner: undefined, container: undefined };
   const leasehold = new Leasehold(
     requests,
-    { clock: host, random: Math.random, observe: () => undefined },
+    { clock: host, random: world.nextRandom, observe: () => undefined },
     { namespace, identity, ttl: 15, network: network.of(host) },
     () => undefined,
   );
