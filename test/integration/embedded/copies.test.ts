@@ -4,11 +4,11 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Leasehold } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { buildIfChanged, DIST } from '../../support/built.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { Program } from '../../../harness/process/program.ts';
 
 const PROGRAM = fileURLToPath(new URL('copies-program.ts', import.meta.url));
-const SOURCES = fileURLToPath(new URL('../../../src', import.meta.url));
 const MODULES = fileURLToPath(new URL('../../../node_modules', import.meta.url));
 
 const directory = useDirectory();
@@ -17,15 +17,15 @@ let server: ApiServer;
 let observer: Leasehold;
 
 beforeAll(async () => {
+  await buildIfChanged();
   server = await ApiServer.start();
   writeFileSync(directory('kubeconfig'), server.kubeconfig());
   observer = await connectToServer(server);
   // Simulate an application whose dependencies each bundle their own copy of leasehold.
   copies = ['one', 'two', 'three'].map((name) => {
     const copy = directory(name);
-    cpSync(SOURCES, join(copy, 'src'), { recursive: true });
-    writeFileSync(join(copy, 'package.json'), '{ "type": "module" }');
-    return join(copy, 'src/index.ts');
+    cpSync(DIST, copy, { recursive: true });
+    return join(copy, 'index.js');
   });
   symlinkSync(MODULES, directory('node_modules'));
 });
