@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
 import { connect } from '../../../src/index.ts';
-import { ELECTION, ELECTION_TIMES } from './protocol.ts';
+import { ELECTION } from './protocol.ts';
 
 /**
  * A test program that relies on `close()` for all cleanup. The program prints the resources that were active at three
@@ -19,7 +20,16 @@ function active(): string[] {
 }
 
 const before = active();
-const leasehold = await connect({ kubeconfig, identity: 'closing', releaseOnSigterm: true });
+const sessionsInDoubt = new Set<string>();
+const leasehold = await connect({
+  kubeconfig,
+  identity: 'closing',
+  ttl: LONG_TTL,
+  releaseOnSigterm: true,
+  onEvent: (event) => {
+    if (event.type === 'void') sessionsInDoubt.add(event.session);
+  },
+});
 // Start one operation of each kind, so that `close()` has to clean up all of them. The operations include held locks,
 // waiting calls, a leader, a candidate, an observer, and `tryAcquire()`.
 await leasehold.lock('held').acquire();
@@ -27,9 +37,9 @@ const refused = [leasehold.lock('held').acquire(), leasehold.lock(taken).acquire
 const row = Array.from({ length: 20 }, (_, index) =>
   leasehold.lock(`${taken}-${String(index)}`).acquire({ timeout: '1h' }),
 );
-const term = await leasehold.election(ELECTION, ELECTION_TIMES).acquire();
-const standing = leasehold.election(`${taken}-led`, ELECTION_TIMES).run(() => undefined);
-const observing = leasehold.election(ELECTION, ELECTION_TIMES).observe();
+const term = await leasehold.election(ELECTION, LONG_TERM).acquire();
+const standing = leasehold.election(`${taken}-led`, LONG_TERM).run(() => undefined);
+const observing = leasehold.election(ELECTION, LONG_TERM).observe();
 await observing.next();
 const next = observing.next();
 await leasehold.lock(taken).tryAcquire();
@@ -44,6 +54,7 @@ const signals = process.listenerCount('SIGTERM');
 const outcomes = settled.map((one) =>
   one.status === 'rejected' ? (one.reason as { code?: string }).code : 'fulfilled',
 );
+const inDoubt = [...sessionsInDoubt];
 process.stdout.write(
-  JSON.stringify({ before, during, after, signals, outcomes, valid: term.valid }),
+  JSON.stringify({ before, during, after, signals, outcomes, valid: term.valid, inDoubt }),
 );
