@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { addAbortListener, removeAbortListener } from '../../../src/util/abort-listeners.ts';
@@ -24,6 +24,23 @@ test.each<[string, (client: Leasehold, signal: AbortSignal) => Promise<unknown>]
   stop.abort();
   expect(await cluster.settled(Promise.all(outcomes))).toEqual(outcomes.map(() => 'ABORTED'));
   expect(listenerCount(stop.signal)).toBe(0);
+});
+
+test.each<[string, (client: Leasehold, name: string) => Promise<unknown>]>([
+  ['holds of', (client, name) => client.lock(`free-${name}`).acquire()],
+  ['waits for', (client, name) => client.lock(name).acquire()],
+])('%s many different locks share one listener on the signal of their session', async (_, call) => {
+  await using cluster = new TestCluster();
+  const names = Array.from({ length: 50 }, (_, index) => `lock-${String(index)}`);
+  await cluster.settled(cluster.process('holder').leasehold.lockAll(names).acquire());
+  const { leasehold } = cluster.process('a');
+  const listen = vi.spyOn(AbortSignal.prototype, 'addEventListener');
+  onTestFinished(() => listen.mockRestore());
+  for (const name of names) void outcomeOf(call(leasehold, name));
+  await cluster.advance('1s');
+  const signals = listen.mock.contexts as AbortSignal[];
+  expect(signals.length).toBeGreaterThan(0);
+  expect(Math.max(...signals.map(listenerCount))).toBeLessThan(5);
 });
 
 test('the last wait removes the listener, and a later wait can still be aborted', async () => {
