@@ -101,18 +101,17 @@ _leasehold_supervise() {
     shift 2
   done
   if [[ ${2-} == -- ]]; then set -- "$1" "${@:3}"; fi
-  if [[ $# -lt 2 || ! $lh_wait =~ ^(0|([0-9]+)(ms|s|m|h))$ ]]; then
+  if [[ $lh_wait == 0 ]]; then lh_wait=0s; fi
+  if [[ $# -lt 2 ]] || ! _leasehold_duration "$lh_wait"; then
     echo 'usage: leasehold_run [--wait 30s] [--PARAMETER VALUE]... LOCK COMMAND [ARGUMENT]...' >&2
     exit 64
   fi
-  declare -A lh_milliseconds=([ms]=1 [s]=1000 [m]=60000 [h]=3600000)
-  lh_wait=$((10#0${BASH_REMATCH[2]} * lh_milliseconds[${BASH_REMATCH[3]:-s}] / 10))
+  lh_wait=$lh_duration
   # The earliest time at which atMost can pass the lock on. An unusual form counts as 0.
   _leasehold_now
   lh_limit=${lh_at_most:+$lh_now}
-  if [[ $lh_at_most =~ ^([0-9]{1,10})(ms|s|m|h)?$ ]]; then
-    lh_limit=$((lh_now + 10#${BASH_REMATCH[1]} * lh_milliseconds[${BASH_REMATCH[2]:-ms}] / 10))
-  fi
+  if [[ $lh_at_most =~ ^[0-9]+$ ]]; then lh_at_most+=ms; fi
+  if _leasehold_duration "$lh_at_most"; then lh_limit=$((lh_now + lh_duration)); fi
   lh_lock=${LEASEHOLD_URL:-http://127.0.0.1:7117}
   lh_lock=${lh_lock%/}/locks/$(_leasehold_encode "$1")
   lh_id=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
@@ -354,6 +353,13 @@ _leasehold_now() {
   else
     lh_now=$((SECONDS * 100))
   fi
+}
+
+# Sets lh_duration to the hundredths of a second in a duration such as 30s or 1m30s. Fails for other forms.
+_leasehold_duration() {
+  [[ -n $1 && $1 =~ ^(([0-9]+)h)?(([0-9]+)m)?(([0-9]+)s)?(([0-9]+)ms)?$ ]] || return 1
+  local seconds=$((10#0${BASH_REMATCH[2]} * 3600 + 10#0${BASH_REMATCH[4]} * 60 + 10#0${BASH_REMATCH[6]}))
+  lh_duration=$((seconds * 100 + 10#0${BASH_REMATCH[8]} / 10))
 }
 
 _leasehold_seconds() {

@@ -160,7 +160,7 @@ describe.concurrent('when the validity of the lock runs out, the bash client', (
     return [...output.matchAll(/^(?:TERM|KILL) (\d+)$/gm)].map(([, time]) => Number(time) / 100);
   }
 
-  it.for(['--wait 1s', '--atMost 1h'])(
+  it.for(['--wait 1s', '--atMost 1h', '--atMost 1h30m'])(
     'leaves the command a tenth of the TTL to clean up, with %s',
     async (options) => {
       const [term = 0, kill = 0] = await signalsOf(12, options);
@@ -169,7 +169,7 @@ describe.concurrent('when the validity of the lock runs out, the bash client', (
     },
   );
 
-  it.for(['12s', '12000', '0.2m'])(
+  it.for(['12s', '12000', '0.2m', '0m11s1000ms'])(
     'lets the command use all of --atMost %s, and no more',
     async (atMost) => {
       const times = await signalsOf(12, `--atMost ${atMost}`);

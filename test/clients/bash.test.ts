@@ -55,6 +55,18 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
+  it('accepts a --wait of several units, unless they are out of order', async () => {
+    const lock = cluster.node.lock('several-units');
+    const held = await lock.acquire();
+    const typo = runInBash(sidecar.url, '--wait', '1m30m', lock.name, 'true');
+    expect((await typo.finished).code).toBe(64);
+    const { finished } = runInBash(sidecar.url, '--wait', '5m30s', lock.name, 'true');
+    const queued = untilWaitedFor(lock).then(() => 'queued');
+    expect(await Promise.race([queued, finished])).toBe('queued');
+    await held.release();
+    expect((await finished).code).toBe(0);
+  });
+
   it('queues after a warning about a unit, even if stderr is a broken pipe', async () => {
     const lock = cluster.node.lock('no-unit');
     const held = await lock.acquire();

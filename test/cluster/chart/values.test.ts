@@ -125,6 +125,7 @@ describe('the schema', () => {
     'networkPolicy.egress.cidrs={10.0.0.1/32,fd00::1/128}',
     'global.anything=1',
     'lockServers[0].name=orders,lockServers[0].ttl=1m,lockServers[0].replicas=1',
+    'lockServers[0].name=orders,lockServers[0].ttl=1m30s',
   ])('accepts %s', async (values) => {
     expect((await render('--set', values)).length).toBeGreaterThan(3);
   });
@@ -141,6 +142,7 @@ describe('the schema', () => {
     ['operator.extraEnv[0].name=NODE_OPTIONS', '/operator/extraEnv/0/name'],
     ['lockServers[0].name=Orders', '/lockServers/0/name'],
     ['lockServers[0].name=orders,lockServers[0].ttl=500ms', '/lockServers/0/ttl'],
+    ['lockServers[0].name=orders,lockServers[0].ttl=1m30m', '/lockServers/0/ttl'],
   ])('rejects %s', async (values, named) => {
     await expect(render('--set', values)).rejects.toThrow(named);
   });
