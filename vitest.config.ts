@@ -10,7 +10,7 @@ import { REPORTERS } from './test/support/ledger.ts';
 const ISOLATED = [
   'test/standalone/unit/{api-warnings,connection-replacement,election-warnings,exec-plugin,failed-work,nestjs*,proxy,redlock-signals,retained-signals,run-application}.test.ts',
   'test/standalone/unit/{example-controller,signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
-  'test/standalone/unit/{ambiguous-schedules,invisible-names,wrong-arguments}.test.ts',
+  'test/standalone/unit/{ambiguous-schedules,invisible-names,overdue-renewal,wrong-arguments}.test.ts',
   'test/standalone/virtual/closed-client.test.ts',
 ];
 

@@ -101,6 +101,8 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
   };
   return (event) => {
     if (event.type === 'session-warning' || event.type === 'leadership-warning') {
+      // The process was paused past its deadline, so the API server is not the cause. The loss has its own message.
+      if (event.validForMs <= 0) return;
       const seconds = (event.validForMs / 1_000).toFixed(1);
       printMessage(
         `the API server does not answer; the lock or leadership is lost in ${seconds} s unless a renewal succeeds`,
