@@ -20,6 +20,7 @@ const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
  */
 const WIDENED_PATTERNS: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
+  '^[1-9][0-9]*(s|m)$': '^[1-9][0-9]*(s|m|m[0-9]+s)$',
 };
 
 function schemaOf(project: string): Schema {
