@@ -26,9 +26,13 @@ const excused = (readme.split('## Rules without a mutant')[1] ?? '')
   .map((row) => words(row.split('|')[1] ?? ''));
 
 const wrong = [
-  ...MUTANTS.flatMap((mutant) =>
-    mutate(mutant, '.').problems.map((why) => `${mutant.name}: ${why}`),
-  ),
+  ...MUTANTS.flatMap((mutant) => {
+    const { files, problems } = mutate(mutant, '.');
+    const undeclared = [...files].flatMap(([file, code]) =>
+      undeclaredMembers(code).map((member) => `${file} does not declare ${member}`),
+    );
+    return [...problems, ...undeclared].map((why) => `${mutant.name}: ${why}`);
+  }),
   ...MUTANTS.flatMap(({ name, shownBy }) =>
     'test' in shownBy && !existsSync(shownBy.test) ? [`${name}: there is no ${shownBy.test}`] : [],
   ),
@@ -46,6 +50,12 @@ const wrong = [
 for (const line of wrong) console.error(line);
 console.log(`${String(MUTANTS.length)} mutants checked`);
 process.exitCode = wrong.length === 0 ? 0 : 1;
+
+/** Finds the private members that the code uses without a declaration. A rename outside of `find` leaves such a use. */
+function undeclaredMembers(code: string): string[] {
+  const declared = new Set(code.match(/(?<!\.)#\w+/g));
+  return [...new Set(code.match(/(?<=\.)#\w+/g))].filter((member) => !declared.has(member));
+}
 
 /**
  * Splits a Markdown page into named parts. A named part is a section, or a paragraph or list item that starts with a

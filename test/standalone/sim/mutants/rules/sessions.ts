@@ -74,7 +74,7 @@ export const sessions: Rules = {
     replace: `
       while (session.attempts !== before);
       this.#current = undefined;
-      void this.#remove(session);
+      void this.#cleanup.remove(session);
     `,
     shownBy: { scenario: 'rests', seeds: [1, 10] },
   },
