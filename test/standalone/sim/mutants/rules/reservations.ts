@@ -9,6 +9,8 @@ export const reservations: Rules = {
     file: 'src/protocol/reservation.ts',
     find: 'leaseDurationSeconds: NEVER_EXPIRES,',
     replace: '',
+    // Otherwise `reserve` notices the short TTL in the response, and fails.
+    also: [{ find: 'session.spec?.holderIdentity && !isEndless(session)', replace: 'false' }],
     shownBy: { scenario: 'reservations', seeds: [1, 5], breaks: ['overlap', 'fence'] },
   },
   'metadata-makes-a-reservation': {
