@@ -6,6 +6,7 @@ import {
   type LeaseholdEvent,
 } from '../../src/index.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
+import { abandonedAttempts, isSessionRevoked } from '../../src/protocol/session-lease.ts';
 import type { ClusterAccess } from './access.ts';
 import { applicationKubeconfig } from './application.ts';
 import type { Method } from './client.ts';
@@ -75,9 +76,23 @@ export async function readLease(
   return status === 200 ? (body as Lease) : undefined;
 }
 
-export async function leaseNames(cluster: Requester, namespace: string): Promise<string[]> {
+async function listLeases(cluster: Requester, namespace: string): Promise<Lease[]> {
   const { body } = await cluster.request('GET', leasePath(namespace));
-  return (body as { items: Lease[] }).items.map((lease) => lease.metadata.name);
+  return (body as { items: Lease[] }).items;
+}
+
+export async function leaseNames(cluster: Requester, namespace: string): Promise<string[]> {
+  return (await listLeases(cluster, namespace)).map((lease) => lease.metadata.name);
+}
+
+/**
+ * Returns the names of the Leases that clients have left behind. On a busy machine, a write may have an unknown outcome.
+ * Its client then abandons the attempt, and must revoke its session instead of deleting it. That session does not count.
+ */
+export async function leftoverLeases(cluster: Requester, namespace: string): Promise<string[]> {
+  return (await listLeases(cluster, namespace))
+    .filter((lease) => !(isSessionRevoked(lease) && abandonedAttempts(lease).size > 0))
+    .map((lease) => lease.metadata.name);
 }
 
 /** Polls until the result satisfies the predicate. */

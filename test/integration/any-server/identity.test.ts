@@ -5,7 +5,7 @@ import { applicationRules } from '../../../harness/cluster/application.ts';
 import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
-import { client, leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
+import { client, leaseNames, leftoverLeases, readLease } from '../../../harness/cluster/helpers.ts';
 import { withMountsOf } from '../../support/mounts.ts';
 
 const fixture = useFixture();
@@ -38,7 +38,7 @@ describe('connect()', () => {
       expect(lock?.spec?.holderIdentity).toBe(session);
       await held.release();
       await leasehold.close();
-      expect(await leaseNames(cluster, where)).toEqual([]);
+      expect(await leftoverLeases(cluster, where)).toEqual([]);
     }
     await cluster.deleteNamespace(other);
   });

@@ -4,7 +4,7 @@ import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { Program, childrenOf } from '../../../harness/process/program.ts';
 import { installed, needs } from '../../support/conditions.ts';
-import { leaseNames } from '../../../harness/cluster/helpers.ts';
+import { leftoverLeases } from '../../../harness/cluster/helpers.ts';
 
 const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
 const fixture = useFixture();
@@ -26,6 +26,6 @@ needs(ROOT, installed('unshare', 'util-linux')).test(
     await container.printed(/stops: CLOSED/);
     container.child.stdin?.end();
     expect(await container.finished).toMatchObject({ code: 143, errors: '' });
-    expect(await leaseNames(cluster, namespace)).toEqual([]);
+    expect(await leftoverLeases(cluster, namespace)).toEqual([]);
   },
 );

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { Program } from '../../../harness/process/program.ts';
-import { leaseNames } from '../../../harness/cluster/helpers.ts';
+import { leftoverLeases } from '../../../harness/cluster/helpers.ts';
 
 const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
 const fixture = useFixture();
@@ -23,7 +23,7 @@ async function startAndSignal(
   await program.printed(/works/);
   program.child.kill('SIGTERM');
   await program.printed(/stops: CLOSED/);
-  return { program, leases: () => leaseNames(cluster, namespace) };
+  return { program, leases: () => leftoverLeases(cluster, namespace) };
 }
 
 test('on SIGTERM, the client waits for running callbacks, releases all locks, and then terminates the process', async () => {

@@ -13,8 +13,8 @@ import type {
 } from '../../../src/index.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import {
-  leaseNames,
   leasePath,
+  leftoverLeases,
   readLease,
   type Requester,
 } from '../../../harness/cluster/helpers.ts';
@@ -58,7 +58,7 @@ export function primitives(
     [a, b, c, late] = await Promise.all([join('a'), join('b'), join('c'), join('late')]);
     return async () => {
       await settled(Promise.all([a, b, c, late].map((leasehold) => leasehold.close())));
-      const left = await leaseNames(target.cluster, target.namespace);
+      const left = await leftoverLeases(target.cluster, target.namespace);
       expect(left.filter((name) => !PERSISTENT_LEASES.has(name))).toEqual([]);
     };
   });

@@ -7,7 +7,13 @@ import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { Program, childOf, eventually, isAlive } from '../../../harness/process/program.ts';
-import { client, leaseNames, readLease, type Client } from '../../../harness/cluster/helpers.ts';
+import {
+  client,
+  leaseNames,
+  leftoverLeases,
+  readLease,
+  type Client,
+} from '../../../harness/cluster/helpers.ts';
 
 const APPLICATION = fileURLToPath(new URL('supervised.ts', import.meta.url));
 /**
@@ -70,7 +76,9 @@ function expectNobodyRevoked(): void {
 }
 
 async function sessions(inNamespace = namespace): Promise<string[]> {
-  return (await leaseNames(cluster, inNamespace)).filter((name) => name.startsWith('supervised-'));
+  return (await leftoverLeases(cluster, inNamespace)).filter((name) =>
+    name.startsWith('supervised-'),
+  );
 }
 
 describe('when the application dies, leasehold run', () => {

@@ -1,4 +1,5 @@
-import type { Duration } from '../../../src/index.ts';
+import { afterAll, expect } from 'vitest';
+import type { Duration, LeaseholdEvent } from '../../../src/index.ts';
 import { TestCluster, type WholeAnswer } from '../../../src/testing/index.ts';
 import { primitives } from '../../integration/any-server/primitives.ts';
 import type { Requester } from '../../../harness/cluster/helpers.ts';
@@ -13,7 +14,15 @@ const request: Requester['request'] = (method, url, sent) => {
   return Promise.resolve({ status, body: JSON.parse(body) as unknown });
 };
 
-const join = (name: string, ttl: Duration) => Promise.resolve(virtual.process(name, { ttl }));
+const events: LeaseholdEvent[] = [];
+const join = (name: string, ttl: Duration) =>
+  Promise.resolve(virtual.process(name, { ttl, onEvent: (event) => void events.push(event) }));
+
+// No request is slow in virtual time, so no session may stay because of an abandoned attempt.
+afterAll(() => {
+  const ended = events.filter((event) => event.type === 'session-ended');
+  expect(new Set(ended.map(({ deleted }) => deleted))).toEqual(new Set([true]));
+});
 
 primitives(
   () => ({ cluster: { request }, namespace: 'default', join }),
