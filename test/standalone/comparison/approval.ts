@@ -1,4 +1,4 @@
-import type { Difference } from './facts.ts';
+import { kindOf, type Difference } from './facts.ts';
 
 interface Listed {
   /** What changes for a program, in a sentence. */
@@ -19,7 +19,15 @@ interface Correction extends Listed {
   readonly test: { readonly file: string; readonly title: string };
 }
 
-export type Approval = Addition | Correction;
+/**
+ * Two processes write at the same instant, and the other one comes first. Requests in a `TestCluster` take no time, so
+ * no seed changes their order. It explains only requests that are no longer sent.
+ */
+interface Tie extends Listed {
+  readonly kind: 'tie';
+}
+
+export type Approval = Addition | Correction | Tie;
 
 export function explains(
   approval: Approval,
@@ -29,6 +37,8 @@ export function explains(
   // A new error or abort takes a success away.
   const isAdded = before === 0 && !/ fails with | aborts with |\(ms\)$/.test(fact);
   if (approval.kind === 'addition' && !isAdded) return false;
+  const isSaved = kindOf(fact) === 'requests' && after < before;
+  if (approval.kind === 'tie' && !isSaved) return false;
   return (
     approval.programs.test(program) &&
     approval.facts.test(`${fact} ${after > before ? 'rises' : 'falls'}`)

@@ -22,4 +22,10 @@ export const APPROVED: readonly Approval[] = [
       title: 'is valid after an outage that was longer than its TTL',
     },
   },
+  {
+    kind: 'tie',
+    change: "A release or downgrade precedes a rival's join, and so has no conflict to retry.",
+    programs: /^generated callers (52 of write\.run in Leases|(29|50) of @Locked)$/,
+    facts: /^a sends (GET|PUT) (invoices|x) falls$/,
+  },
 ];

@@ -27,7 +27,12 @@ export function differencesOf(before: readonly Facts[], after: readonly Facts[])
   });
 }
 
-function kindOf(fact: string): keyof typeof TOLERANCE {
+/** Returns how many values of a fact both versions have. A run lacks a time if the thing did not happen. */
+export function samplesOf(fact: string, before: readonly Facts[], after: readonly Facts[]): number {
+  return Math.min(valuesOf(before, fact).length, valuesOf(after, fact).length);
+}
+
+export function kindOf(fact: string): keyof typeof TOLERANCE {
   if (fact.endsWith('(ms)')) return 'time';
   return fact.includes(' sends ') ? 'requests' : 'count';
 }

@@ -7,12 +7,14 @@ import { commitOf, RELEASES } from '../../../harness/util/releases.ts';
 import { explains, type Approval } from './approval.ts';
 import { APPROVED, APPROVED_SINCE } from './approved.ts';
 import { EXEMPT, gapsOf } from './exempt.ts';
-import { differencesOf, type Difference, type Facts } from './facts.ts';
+import { differencesOf, samplesOf, type Difference, type Facts } from './facts.ts';
 
 const USAGE =
   'Usage: npm run compare -- [--full] [--from VERSION] [--to VERSION] [--seeds N] [PATTERN]';
 /** One seed can be luck, so a difference counts only if it holds for this many. */
 const SEEDS_TO_CONFIRM = '5';
+/** A rare event needs more seeds to yield that many times. After this multiple, its difference counts anyway. */
+const MAX_SEEDS_FACTOR = 4;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -85,15 +87,17 @@ function onBoth<T>(name: string, argument?: unknown): Promise<[T, T]> {
 
 /** A further seed can only remove differences, so the first one without any that are unlisted is the last. */
 async function compare(name: string): Promise<Difference[]> {
-  const runs: [Facts, Facts][] = [];
-  for (;;) {
-    runs.push(await onBoth<Facts>('run', { name, seed: runs.length + 1 }));
-    const found = differencesOf(
-      runs.map(([before]) => before),
-      runs.map(([, after]) => after),
+  const before: Facts[] = [];
+  const after: Facts[] = [];
+  for (let seed = 1; ; seed += 1) {
+    const [earlier, later] = await onBoth<Facts>('run', { name, seed });
+    before.push(earlier);
+    after.push(later);
+    const found = differencesOf(before, after);
+    const isDecided = found.every(
+      (one) => approvalOf(name, one) !== undefined || samplesOf(one.fact, before, after) >= seeds,
     );
-    const isListed = found.every((one) => approvalOf(name, one));
-    if (isListed || runs.length >= seeds) return found;
+    if (isDecided || seed >= MAX_SEEDS_FACTOR * seeds) return found;
   }
 }
 

@@ -6,7 +6,7 @@ import { explains, type Approval } from '../comparison/approval.ts';
 import { APPROVED, APPROVED_SINCE } from '../comparison/approved.ts';
 import { loadBuild } from '../comparison/build.ts';
 import { gapsOf } from '../comparison/exempt.ts';
-import { differencesOf, type Facts } from '../comparison/facts.ts';
+import { differencesOf, samplesOf, type Facts } from '../comparison/facts.ts';
 import { calls } from '../comparison/programs/calls.ts';
 
 it('the list of differences starts at the newest release', () => {
@@ -47,6 +47,25 @@ it.each([
 ])('whether an addition can explain "%s" that was %i is %s', (fact, before, isExplained) => {
   const addition: Approval = { kind: 'addition', change: 'anything', programs: /./, facts: /./ };
   expect(explains(addition, 'a program', { fact, before, after: 1 })).toBe(isExplained);
+});
+
+it.each([
+  ['a sends PUT x', 2, true],
+  ['a sends PUT x', 0, false],
+  ['a.run resolves', 2, false],
+  ['a.run resolves, longest (ms)', 2, false],
+])('whether a tie can explain "%s" that goes from %i to 1 is %s', (fact, before, isExplained) => {
+  const tie: Approval = { kind: 'tie', change: 'anything', programs: /./, facts: /./ };
+  expect(explains(tie, 'a program', { fact, before, after: 1 })).toBe(isExplained);
+});
+
+it('each run is a sample of a count, but not of the time of something that did not happen', () => {
+  const happened = { waits: 1, 'at (ms)': 4_000 };
+  const runs = [
+    [happened, {}, {}],
+    [happened, happened, {}],
+  ] as const;
+  expect([samplesOf('waits', ...runs), samplesOf('at (ms)', ...runs)]).toEqual([3, 1]);
 });
 
 it('each compared entry point runs its work', async () => {
