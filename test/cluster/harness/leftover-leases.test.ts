@@ -10,6 +10,7 @@ import {
   readLease,
   until,
 } from '../../../harness/cluster/helpers.ts';
+import { VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { useFixture } from '../../support/fixture.ts';
 
@@ -34,13 +35,17 @@ test('a session with an abandoned attempt stays after close(), and is no leftove
   proxy.heal();
   await running;
   const { session } = await proxied.event('void');
+  await until(
+    () => readLease(cluster, namespace, session),
+    (lease) => lease?.metadata.annotations?.[VOID_ANNOTATION] !== undefined,
+  );
   expect(await leftoverLeases(cluster, namespace)).toEqual([session]);
 
   await proxied.leasehold.close();
   expect(await leaseNames(cluster, namespace)).toEqual([session]);
   expect(await leftoverLeases(cluster, namespace)).toEqual([]);
 
-  const metadata = { annotations: { 'leasehold.dev/void': null } };
+  const metadata = { annotations: { [VOID_ANNOTATION]: null } };
   await cluster.expect('PATCH', leasePath(namespace, session), { metadata });
   expect(await leftoverLeases(cluster, namespace)).toEqual([session]);
 });

@@ -1,4 +1,4 @@
-import { afterAll, expect } from 'vitest';
+import { beforeAll, expect } from 'vitest';
 import type { Duration, LeaseholdEvent } from '../../../src/index.ts';
 import { TestCluster, type WholeAnswer } from '../../../src/testing/index.ts';
 import { primitives } from '../../integration/any-server/primitives.ts';
@@ -19,9 +19,11 @@ const join = (name: string, ttl: Duration) =>
   Promise.resolve(virtual.process(name, { ttl, onEvent: (event) => void events.push(event) }));
 
 // No request is slow in virtual time, so no session may stay because of an abandoned attempt.
-afterAll(() => {
+// This cleanup runs after the one that closes the clients, whereas `afterAll` would run before it.
+beforeAll(() => () => {
+  const started = events.filter((event) => event.type === 'session-started');
   const ended = events.filter((event) => event.type === 'session-ended');
-  expect(new Set(ended.map(({ deleted }) => deleted))).toEqual(new Set([true]));
+  expect(ended.map(({ deleted }) => deleted)).toEqual(Array(started.length).fill(true));
 });
 
 primitives(
