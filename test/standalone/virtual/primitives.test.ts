@@ -23,6 +23,7 @@ const join = (name: string, ttl: Duration) =>
 beforeAll(() => () => {
   const started = events.filter((event) => event.type === 'session-started');
   const ended = events.filter((event) => event.type === 'session-ended');
+  expect(started).not.toHaveLength(0);
   expect(ended.map(({ deleted }) => deleted)).toEqual(Array(started.length).fill(true));
 });
 
