@@ -72,6 +72,11 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  c7ad11a91b27: {
+    version: '0.10.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;

@@ -89,6 +89,7 @@ test.each(
     'ac67dd7e',
     '7759c54e',
     'f0de2015',
+    'c7ad11a9',
   ),
 )('an upgrade from commit %s, and its rollback, keep Pod locks on', async (commit) => {
   const home = await site.cluster.createNamespace();

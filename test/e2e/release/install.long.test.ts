@@ -24,7 +24,7 @@ import { directoryOf, findReleased } from '../../release/compatibility/builds.ts
 import { installed, needs } from '../../support/conditions.ts';
 import { createLockingPod, finish, shell, untilTurn } from '../locking-pods.ts';
 
-const PREVIOUS = { directory: directoryOf('f0de2015424f'), version: '0.9.0' };
+const PREVIOUS = { directory: directoryOf('c7ad11a91b27'), version: '0.10.0' };
 const QEMU = installed('qemu-aarch64-static', 'qemu-user-static');
 const SKOPEO = installed('skopeo');
 const SYFT = { ...installed('syft'), description: 'syft (conda-forge has it)' };
