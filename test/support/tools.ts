@@ -12,6 +12,7 @@ export interface Tool extends Requirement {
 export const OLDEST_HELM = fromConda('helm');
 export const CURRENT_BUILDAH = fromConda('buildah');
 export const CURRENT_PODMAN = fromConda('podman');
+export const ACTIONLINT = fromConda('actionlint');
 export const ARGO_CD = fromConda('argocd', '--full');
 export const OPENTOFU = fromConda('tofu', '--full');
 export const SYSTEM_BUILDAH: Tool = { ...installed('buildah'), program: 'buildah' };

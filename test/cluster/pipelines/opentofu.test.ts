@@ -5,11 +5,14 @@ import { eventually, type Program } from '../../../harness/process/program.ts';
 import { needs } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { OPENTOFU } from '../../support/tools.ts';
-import { createRunner, guideCommand, type Runner } from './runner.ts';
+import { JENKINS, SYSTEMD, type CiSystem } from './ci-systems.ts';
+import { Job } from './job.ts';
+import { createRunner, guideCommand, stepOn, type Runner } from './runner.ts';
 
 const fixture = useFixture();
 const APPLY = guideCommand('leasehold exec infra');
 const PROVIDER_DIED = /Plugin did not respond|Plugin error/;
+const ABORTED = /Plugin did not respond|Plugin error|Two interrupts received/;
 
 /** Between the two resources, a call of a provider lasts until the file `finish` exists. */
 const configuration = (namespace: string): string => `
@@ -33,15 +36,24 @@ resource "terraform_data" "second" {
 }
 `;
 
-/** Resolves when the provider's call is in progress. */
-async function startApply(command: string): Promise<{ runner: Runner; apply: Program }> {
+async function initialize(): Promise<Runner> {
   const runner = await createRunner(fixture(), { tofu: OPENTOFU.program });
   await runner.write('main.tf', configuration(fixture().namespace));
   await runner.run(`tofu init -plugin-dir '${join(OPENTOFU.program, '../../plugins')}'`);
-  const apply = runner.start(command);
+  return runner;
+}
+
+async function untilProviderCall(): Promise<void> {
   await eventually('the call of the provider', () =>
     existsSync(join(fixture().directory, 'started')),
   );
+}
+
+/** Resolves when the provider's call is in progress. */
+async function startApply(command: string): Promise<{ runner: Runner; apply: Program }> {
+  const runner = await initialize();
+  const apply = runner.start(command);
+  await untilProviderCall();
   return { runner, apply };
 }
 
@@ -68,5 +80,24 @@ needs(OPENTOFU).describe('with OpenTofu', () => {
   test('without --forward-to command, a cancellation kills the provider', async () => {
     const { apply } = await startApply(APPLY.replace('--forward-to command', ''));
     expect((await apply.end()).errors).toMatch(PROVIDER_DIED);
+  });
+
+  /** Resolves with everything that the cancelled step has printed. */
+  async function cancelOn(name: string, system: CiSystem): Promise<string> {
+    const step = await system.start(new Job(await initialize()), stepOn(name, APPLY));
+    await untilProviderCall();
+    await step.cancel();
+    const { output, errors } = await step.program.finished;
+    return output + errors;
+  }
+
+  test('systemd with KillMode=mixed lets an apply stop its provider in order', async () => {
+    const printed = await cancelOn('systemd', SYSTEMD);
+    expect(printed).toContain('Gracefully shutting down');
+    expect(printed).not.toMatch(ABORTED);
+  });
+
+  test('Jenkins aborts an apply, even with --forward-to command', async () => {
+    expect(await cancelOn('Jenkins', JENKINS)).toMatch(ABORTED);
   });
 });

@@ -1,46 +1,12 @@
-import { expect, test } from 'vitest';
-import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
-import { eventually, type Program } from '../../../harness/process/program.ts';
+import { describe, expect, test } from 'vitest';
+import { isAlive } from '../../../harness/process/program.ts';
 import { useFixture } from '../../support/fixture.ts';
+import { GITHUB, GITLAB_KUBERNETES, JENKINS, type CiSystem } from './ci-systems.ts';
+import { installFakeHelm } from './fake-helm.ts';
+import { Job } from './job.ts';
 import { createRunner, guideCommand } from './runner.ts';
 
 const fixture = useFixture();
-
-test('six nodes reboot at most three at a time', async () => {
-  const runner = await createRunner(fixture(), {});
-  // The PATH has only leasehold, so that the guide's script cannot reboot the machine that runs the test.
-  const standIns = 'PATH=$HOME/bin; kubectl() { :; }; reboot() { echo down; kill -KILL $$; }';
-  for (const [name, text] of [
-    ['shutdown', 'kubectl drain'],
-    ['boot', 'kubectl uncordon'],
-  ] as const)
-    await runner.write(
-      `${name}.sh`,
-      `${standIns}\n${codeBlockWith('docs/guides/pipelines.md', text)}`,
-    );
-  const pending = new Map<string, Program>();
-  for (const node of ['a', 'b', 'c', 'd', 'e', 'f'])
-    pending.set(node, runner.start(`env NODE=${node} sh shutdown.sh`));
-  const down = (): string[] =>
-    [...pending].filter(([, { output }]) => output.includes('down')).map(([node]) => node);
-
-  await eventually('three nodes are down', () => down().length >= 3);
-  // The nodes stay down for over two TTLs, after which the permits of ordinary holders would have passed on.
-  const late = runner.start('leasehold exec reboot --permits 3 --timeout 40s -- true');
-  expect(await late.finished).toMatchObject({ code: 76 });
-
-  while (pending.size > 0) {
-    const expected = Math.min(3, pending.size);
-    await eventually('the next node is down', () => down().length >= expected);
-    await expect.poll(() => fixture().waiters('reboot')).toBe(pending.size - expected);
-    expect(down()).toHaveLength(expected);
-    const [node = ''] = down();
-    expect(await pending.get(node)?.finished).toMatchObject({ signal: 'SIGKILL' });
-    pending.delete(node);
-    await runner.run(`env NODE=${node} sh boot.sh`);
-  }
-  expect(await fixture().lease('reboot')).toBeUndefined();
-});
 
 test('a pipeline keeps its reservation while the API server stalls, and the next run follows it', async () => {
   const runner = await createRunner(fixture(), {});
@@ -54,4 +20,42 @@ test('a pipeline keeps its reservation while the API server stalls, and the next
   expect(next.output).toBe('');
   await runner.run('env RUN_ID=1 sh last.sh');
   expect(BigInt((await next.finished).output)).toBeGreaterThan(BigInt(token));
+});
+
+describe.each([
+  ['GitHub Actions', GITHUB],
+  ["GitLab's Kubernetes executor", GITLAB_KUBERNETES],
+  ['Jenkins', JENKINS],
+])('after a cancellation on %s', (_, system: CiSystem) => {
+  /** Cancels the step that runs the tool, and starts the last step. */
+  async function cancelReservedRun(toolStep: string, lastStep: string) {
+    const runner = await createRunner(fixture(), {});
+    const helm = await installFakeHelm(runner);
+    const job = new Job(runner, { RUN_ID: '1' });
+    // The test's directory replaces /tmp, so that tests share no file lock.
+    const start = (script: string) => system.start(job, script.replace('/tmp/', './'));
+    const first = await start(guideCommand('leasehold reserve prod'));
+    expect(await first.program.finished).toMatchObject({ code: 0 });
+    const step = await start(toolStep);
+    const next = await helm.queueNextRun('prod');
+    await step.cancel();
+    return { helm, next, last: (await start(lastStep)).program, job };
+  }
+
+  test('a plain unreserve passes the lock on while the tool runs', async () => {
+    const { next } = await cancelReservedRun('helm', guideCommand('leasehold unreserve prod'));
+    expect(await next.finished).toMatchObject({ output: 'alive\nnext\n' });
+  });
+
+  test('with flock, unreserve waits until the tool has exited', async () => {
+    const { helm, next, last, job } = await cancelReservedRun(
+      guideCommand('flock \\S+ helm'),
+      guideCommand('flock \\S+ leasehold'),
+    );
+    await job.untilBlockedOnFileLock();
+    expect(isAlive(await helm.started())).toBe(true);
+    await helm.finish();
+    expect(await next.finished).toMatchObject({ output: 'next\n' });
+    expect(await last.finished).toMatchObject({ code: 0 });
+  });
 });

@@ -4,31 +4,48 @@ import { delimiter, dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { CLEAR, FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { commandOn } from '../../../harness/docs/commands.ts';
+import { rows } from '../../../harness/docs/tables.ts';
 import { MAIN, Program } from '../../../harness/process/program.ts';
 import type { useFixture } from '../../support/fixture.ts';
 
-type Fixture = ReturnType<ReturnType<typeof useFixture>>;
+export type Fixture = ReturnType<ReturnType<typeof useFixture>>;
+
+export const GUIDE = 'docs/guides/pipelines.md';
+
+type Variables = Readonly<Record<string, string>>;
 
 export interface Runner {
+  /** The working directory, which is also `$HOME`. Its folder `bin` comes first in the `PATH`. */
+  readonly directory: string;
   /** Starts a command line. The shell replaces itself, so that signals reach the command. */
-  start(line: string): Program;
+  start(line: string, variables?: Variables): Program;
   /** Runs a command line that must succeed, and resolves with its stdout. */
-  run(line: string): Promise<string>;
+  run(line: string, variables?: Variables): Promise<string>;
   /** Writes an executable file into the working directory. */
   write(path: string, text: string): Promise<void>;
+  untilWaiters(lock: string, count: number): Promise<void>;
   /** Blocks all traffic to the API server until a lock with twice the default TTL is lost. */
   stallApiServer(): Promise<void>;
 }
 
 export function guideCommand(start: string): string {
-  return commandOn('docs/guides/pipelines.md', start);
+  return commandOn(GUIDE, start);
+}
+
+/** Returns a `leasehold exec` command as the guide's table writes it for a CI system. */
+export function stepOn(system: string, command: string): string {
+  const [, , cell = ''] = rows(GUIDE, 'system').find(([, name]) => name === system) ?? [];
+  const [, prefix] = /^`(.*)leasehold exec …`/.exec(cell) ?? [];
+  if (prefix === undefined) throw new Error(`${GUIDE} has no command for ${system}`);
+  return prefix + command;
 }
 
 /** @param tools - the path of each program, by its name in the guide */
 export async function createRunner(
-  { cluster, namespace, directory }: Fixture,
+  fixture: Fixture,
   tools: Readonly<Record<string, string>>,
 ): Promise<Runner> {
+  const { cluster, namespace, directory } = fixture;
   const url = new URL(cluster.url);
   const proxy = await FaultProxy.start([Number(url.port)]);
   onTestFinished(() => proxy.close());
@@ -53,15 +70,19 @@ export async function createRunner(
     KUBECONFIG: join(directory, 'kubeconfig'),
     HELM_NAMESPACE: namespace,
   };
-  const start = (line: string): Program =>
-    Program.spawn('sh', ['-c', `cd && exec ${line}`], environment);
+  const start = (line: string, variables?: Variables): Program =>
+    Program.spawn('sh', ['-c', `cd && exec ${line}`], { ...environment, ...variables });
   return {
+    directory,
     start,
     write,
-    async run(line) {
-      const { code, output, errors } = await start(line).finished;
+    async run(line, variables) {
+      const { code, output, errors } = await start(line, variables).finished;
       expect(code, output + errors).toBe(0);
       return output;
+    },
+    async untilWaiters(lock, count) {
+      await expect.poll(() => fixture.waiters(lock)).toBe(count);
     },
     async stallApiServer() {
       const control = start(`leasehold exec control --ttl 30s -- sh -c 'echo up; read line'`);
