@@ -104,13 +104,18 @@ describe('with the command of the table', () => {
   test.each([
     ['GitHub Actions', GITHUB],
     ['GitLab, Kubernetes executor', GITLAB_KUBERNETES],
-    ['Buildkite', buildkite()],
     ['Tekton', podStep()],
   ])('on %s, a longer cleanup is killed, and the lock stays taken', async (name, system) => {
     const { next, job } = await expectKilledCleanup(system, stepOn(name, UPGRADE));
     await eventually('the end of the job', () => job.processes().length === 0);
     expect(await fixture().waiters('web')).toBe(1);
     expect(next.output).toBe('');
+  });
+
+  test('on Buildkite, which kills only leasehold, a longer cleanup is killed before the lock expires', async () => {
+    const script = stepOn('Buildkite', UPGRADE).replace('--ttl 5m', '--ttl 20s');
+    const { next } = await expectKilledCleanup(buildkite(), script);
+    expect(await next.finished).toMatchObject({ output: 'next\n' });
   });
 
   test("on GitLab's Docker executor, a longer cleanup is killed", async () => {
