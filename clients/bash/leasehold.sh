@@ -223,9 +223,15 @@ _leasehold_kill() {
   } 2>/dev/null
 }
 
+# The /proc of another PID namespace has other numbers than our signals.
+_leasehold_has_proc() {
+  local id
+  IFS=' ' read -r id _ 2>/dev/null </proc/self/stat && [[ $id == "$BASHPID" ]]
+}
+
 _leasehold_is_running() {
   local stat=''
-  IFS='' read -r -d '' stat 2>/dev/null <"/proc/$1/stat" || true
+  if _leasehold_has_proc; then IFS='' read -r -d '' stat 2>/dev/null <"/proc/$1/stat" || true; fi
   if [[ ${stat##*) } == [!ZX]* ]]; then return 0; fi
   # One scan can miss a process that forks and ends meanwhile. A second scan finds its child.
   [[ -n $(_leasehold_groups "$1") || -n $(_leasehold_groups "$1") ]]
@@ -241,7 +247,7 @@ _leasehold_groups() {
   set +ef
   trap '' HUP INT TERM # An interrupted scan would look like the end of the command.
   exec 2>/dev/null
-  if ! read -r stat </proc/self/stat; then
+  if ! _leasehold_has_proc || ! read -r stat </proc/self/stat; then
     if kill -0 -- "-$1"; then echo "$1"; fi
     return 0
   fi
@@ -253,7 +259,12 @@ _leasehold_groups() {
     read -r -d '' stat <"$path/stat"
     # shellcheck disable=SC2206
     fields=(${stat##*) })
-    if [[ ${fields[3]-} != "$own_session" || ${fields[0]} == [ZX] || -n ${found[${fields[2]}]-} ]]; then continue; fi
+    if [[ ${fields[3]-} != "$own_session" || -n ${found[${fields[2]}]-} ]]; then continue; fi
+    # The state is that of the main thread, which other threads can outlive.
+    if [[ ${fields[0]} == [ZX] ]]; then
+      if ((fields[17] <= 1)); then continue; fi
+      for path in "$path"/task/*; do [[ ${path##*/} == "${stat%% *}" ]] || break; done
+    fi
     if [[ ${fields[2]} != "$1" ]]; then
       variable=''
       while [[ $variable != "$lh_mark" ]] && read -r -d '' variable; do :; done <"$path/environ"

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isatty } from 'node:tty';
+import { liveProcess, selfAndParent, type LiveProcess } from './procfs.ts';
 import type { CommandLine } from './watchdog/watchdog-messages.ts';
 
 /** How long to wait for the shell to move a command to the foreground. */
@@ -19,19 +20,22 @@ export function inputOfCommand(): CommandLine['input'] {
   return isatty(1) && existsSync(SHELL) ? 'terminal' : 'inherit';
 }
 
-/** Whether a process is in the foreground of its terminal. `true` if unknown. */
-export function isForeground(id = 'self'): boolean {
-  const [, , group, , , foregroundGroup] = procStatFields(id);
-  return group === foregroundGroup;
+/** Whether this process is in the foreground of its terminal. `true` if unknown. */
+export function isForeground(): boolean {
+  return !isInBackground(selfAndParent().self);
+}
+
+function isInBackground(one: LiveProcess | undefined): boolean {
+  return one !== undefined && one.group !== one.foregroundGroup;
 }
 
 /**
  * Waits until the shell has moved the process to the foreground. The command must not start earlier, because some
  * commands check at startup that they are in the foreground.
  */
-export async function untilForeground(id: string): Promise<void> {
+export async function untilForeground(id: number): Promise<void> {
   const until = performance.now() + FOREGROUND_TIMEOUT_MS;
-  while (!isForeground(id) && performance.now() < until) await delay(1);
+  while (isInBackground(liveProcess(id)) && performance.now() < until) await delay(1);
 }
 
 /**
@@ -39,8 +43,8 @@ export async function untilForeground(id: string): Promise<void> {
  * of its Unix session.
  */
 export function canBeResumed(): boolean {
-  const [, , , session] = procStatFields('self');
-  return session !== String(process.pid);
+  const { self } = selfAndParent();
+  return self === undefined || self.session !== self.id;
 }
 
 /**
@@ -48,24 +52,9 @@ export function canBeResumed(): boolean {
  * process is suspended. A parent script would not notice, and would wait forever.
  */
 export function isJob(): boolean {
-  const [, , group, session] = procStatFields('self');
-  const [, , groupOfParent, sessionOfParent] = procStatFields(String(process.ppid));
-  if (groupOfParent === undefined) return canBeResumed();
-  return groupOfParent !== group && sessionOfParent === session;
-}
-
-/**
- * Returns the fields of `/proc/<id>/stat`, starting with the third. Returns an empty array if `/proc` or the process
- * does not exist.
- */
-export function procStatFields(id: string): string[] {
-  try {
-    const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
-    // The second field, the name in parentheses, may contain spaces and parentheses.
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  } catch {
-    return [];
-  }
+  const { self, parent } = selfAndParent();
+  if (!self || !parent) return canBeResumed();
+  return parent.group !== self.group && parent.session === self.session;
 }
 
 /**

@@ -1,8 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { constants } from 'node:os';
-import { isWatchdog, type CommandProcesses, type LiveProcess } from './command-processes.ts';
-
-const SIGTERM_MASK = 1n << BigInt(constants.signals.SIGTERM - 1);
+import { ignoresSignal, programOf, type LiveProcess } from '../procfs.ts';
+import { isWatchdog, type CommandProcesses } from './command-processes.ts';
 
 /**
  * Tracks the processes that handle a SIGTERM which was forwarded to the command's process group. A shell dies of that
@@ -19,8 +16,9 @@ export class Cancellation {
   constructor(processes: CommandProcesses) {
     const all = processes.list();
     this.#processes = processes;
+    // Check for an ignored signal instead of a handler, because programs that use `sigwait` or `signalfd` have none.
     this.#receivers = all.filter(
-      ({ id, group, isStopped }) => group === processes.group && !isStopped && !ignoresSigterm(id),
+      ({ id, group, isStopped }) => group === processes.group && !isStopped && !ignoresSignal(id, 'SIGTERM'),
     );
     this.#unsignalledGroups = new Set(
       all.map(({ group }) => group).filter((group) => group !== processes.group),
@@ -54,26 +52,5 @@ export class Cancellation {
     };
     for (const { id } of this.handlers()) spare(id, false);
     return all.filter(({ id }) => !spared.has(id));
-  }
-}
-
-/** Reads `SigIgn` instead of `SigCgt`, which misses programs that use `sigwait` or `signalfd`. */
-function ignoresSigterm(id: number): boolean {
-  const [, mask] = /^SigIgn:\s*([\da-f]+)$/m.exec(procFile(id, 'status')) ?? [];
-  return mask === undefined || (BigInt(`0x${mask}`) & SIGTERM_MASK) !== 0n;
-}
-
-function programOf(id: number): string {
-  // `comm` is the name of the main thread, which Node sets to "MainThread".
-  const [path = ''] = procFile(id, 'cmdline').split(/[\0 ]/, 1);
-  return path.slice(path.lastIndexOf('/') + 1);
-}
-
-/** Returns an empty string if the process is gone. */
-function procFile(id: number, name: string): string {
-  try {
-    return readFileSync(`/proc/${String(id)}/${name}`, 'utf8');
-  } catch {
-    return '';
   }
 }

@@ -1,10 +1,12 @@
-import { readFileSync, readdirSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { procStatFields } from '../terminal.ts';
+import { environmentOf, hasProcfs, liveProcess, processIds, type LiveProcess } from '../procfs.ts';
 
 const POLL_MS = 10;
-/** The index of `starttime` in {@link procStatFields}. */
-const START_TIME_FIELD = 19;
+/**
+ * Without `/proc`, a zombie looks like a live process, and in a container nobody may ever reap it. So a process group
+ * counts as gone this long after its SIGKILL.
+ */
+const KILLED_GROUP_MS = 1_000;
 /**
  * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
  */
@@ -14,16 +16,6 @@ const MARK_PREFIX = 'LEASEHOLD_UNDER_';
  * that started the watchdog. The command does not inherit it.
  */
 const EXEC_SESSION_VARIABLE = 'LEASEHOLD_WATCHES_IN';
-
-export interface LiveProcess {
-  readonly id: number;
-  /** Distinguishes the process from a later one with the same PID. */
-  readonly startTime: string | undefined;
-  readonly isStopped: boolean;
-  readonly parent: number;
-  readonly group: number;
-  readonly session: number;
-}
 
 /**
  * Finds and signals the processes of a command. This covers the command's process group, and the groups of any shell
@@ -116,7 +108,10 @@ export class CommandProcesses {
   async kill(): Promise<void> {
     // Kill the known group before searching for others, because scanning `/proc` is slow on an overloaded machine.
     this.signal('SIGKILL');
-    while (this.running) {
+    const goneAt = performance.now() + KILLED_GROUP_MS;
+    const hasOnlyZombies = (): boolean =>
+      !hasProcfs() && performance.now() >= goneAt && stateOf(-this.#group) === 'there';
+    while (this.running && !hasOnlyZombies()) {
       for (const group of this.#groups()) {
         // Do not kill the watchdog of a nested `leasehold exec`. That watchdog still has to kill the nested command,
         // and then exits by itself. Send SIGCONT instead, in case the watchdog is suspended.
@@ -129,9 +124,8 @@ export class CommandProcesses {
   /** Returns the command's process groups that have a live process. */
   #groups(): number[] {
     const state = stateOf(-this.#group);
-    const ids = processIds();
-    if (ids.length === 0) return state === 'gone' ? [] : [this.#group];
-    const found = this.list(ids).map(({ group }) => group);
+    if (!hasProcfs()) return state === 'gone' ? [] : [this.#group];
+    const found = this.list().map(({ group }) => group);
     // The command's process group is still running, but now belongs to another user. `/proc` may hide such a group, so
     // add the group explicitly.
     if (state === 'foreign') found.push(this.#group);
@@ -215,35 +209,6 @@ function stateOf(target: number): 'there' | 'foreign' | 'gone' {
   }
 }
 
-/** Returns all process ids. Returns an empty array if there is no `/proc`. */
-function processIds(): number[] {
-  try {
-    return readdirSync('/proc')
-      .filter((name) => /^\d+$/.test(name))
-      .map(Number);
-  } catch {
-    return [];
-  }
-}
-
-/**
- * Returns undefined if the process is dead. Zombies count as dead, because they may remain forever in a
- * container whose PID 1 does not reap orphans.
- */
-function liveProcess(id: number): LiveProcess | undefined {
-  const fields = procStatFields(String(id));
-  const [state, parent, group, session] = fields;
-  if (state === undefined || state === 'Z' || state === 'X') return undefined;
-  return {
-    id,
-    startTime: fields[START_TIME_FIELD],
-    isStopped: state === 'T',
-    parent: Number(parent),
-    group: Number(group),
-    session: Number(session),
-  };
-}
-
 function isMarked(id: number, mark: string): boolean {
   return environmentOf(id).includes(`${mark}=1`);
 }
@@ -256,13 +221,4 @@ function execSessionOf(id: number): number | undefined {
   const start = `${EXEC_SESSION_VARIABLE}=`;
   const variable = environmentOf(id).find((one) => one.startsWith(start));
   return variable === undefined ? undefined : Number(variable.slice(start.length));
-}
-
-/** Returns the environment of a process. The result is empty if the process is gone or belongs to another user. */
-function environmentOf(id: number): string[] {
-  try {
-    return readFileSync(`/proc/${String(id)}/environ`, 'utf8').split('\0');
-  } catch {
-    return [];
-  }
 }

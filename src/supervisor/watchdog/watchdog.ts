@@ -270,7 +270,7 @@ class Command {
         if (line === 'stopped') send({ type: 'stopped' });
         else if (!this.#ending) {
           this.#started(Number(line));
-          void untilForeground(line).then(() => {
+          void untilForeground(Number(line)).then(() => {
             if (this.#ending) return;
             shellInput.write('go\n');
             for (const signal of this.#pendingSignals.splice(0)) this.signal(signal);
