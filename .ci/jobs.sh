@@ -28,7 +28,7 @@ job weekly e2e-features e2e-full:features
 job weekly e2e-node-failures e2e-full:node-failures
 job weekly e2e-release e2e-full:release
 job weekly argo-cd argo-cd
-job weekly pipelines pipelines
+job weekly pipelines pipelines signals
 job weekly kubernetes-1.30 kubernetes-1.30 e2e-1.30
 job weekly older-releases older-releases e2e-first-release
 job weekly explore-full explore-full

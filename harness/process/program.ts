@@ -53,16 +53,24 @@ export class Program {
     return Program.spawnInTerminal([MAIN, ...args], environment);
   }
 
-  /**
-   * Runs Node.js in a pseudo-terminal, using the `script` program, which forwards stdin to the terminal. `script`
-   * starts a shell, and the shell execs Node.js. Without `exec`, some shells would exit with 130 on Ctrl-C and hide the
-   * real exit code.
-   */
+  /** Runs Node.js in a pseudo-terminal. */
   static spawnInTerminal(
     args: readonly string[],
     environment: Readonly<Record<string, string>>,
   ): Program {
-    const line = `exec ${[process.execPath, ...args].map(quoted).join(' ')}`;
+    return Program.commandInTerminal([process.execPath, ...args], environment);
+  }
+
+  /**
+   * Runs a command in a pseudo-terminal, using the `script` program, which forwards stdin to the terminal. `script`
+   * starts a shell, and the shell execs the command. Without `exec`, some shells would exit with 130 on Ctrl-C and hide
+   * the real exit code.
+   */
+  static commandInTerminal(
+    words: readonly string[],
+    environment: Readonly<Record<string, string>>,
+  ): Program {
+    const line = `exec ${words.map(quoted).join(' ')}`;
     const shell = { SHELL: '/bin/sh' };
     return Program.spawn('script', ['-qefc', line, '/dev/null'], { ...shell, ...environment });
   }

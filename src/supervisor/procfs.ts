@@ -53,9 +53,14 @@ export function environmentOf(id: number): string[] {
   return readMemory(id, 'environ').split('\0');
 }
 
+/** Returns the command line, beginning with the program. */
+export function argumentsOf(id: number): string[] {
+  return readMemory(id, 'cmdline').split('\0');
+}
+
 export function programOf(id: number): string {
   // `comm` is the name of the main thread, which Node sets to "MainThread".
-  const [path = ''] = readMemory(id, 'cmdline').split(/[\0 ]/, 1);
+  const [path = ''] = argumentsOf(id).join(' ').split(' ', 1);
   return path.slice(path.lastIndexOf('/') + 1);
 }
 

@@ -56,30 +56,3 @@ export function isJob(): boolean {
   if (!self || !parent) return canBeResumed();
   return parent.group !== self.group && parent.session === self.session;
 }
-
-/**
- * A shell script that runs a command in its own process group, in the foreground of the terminal. Node cannot do that.
- * A POSIX shell with job control can, if the shell runs in the terminal's session.
- *
- * The shell job writes its PID, which is also its process group, to file descriptor 3. The job then waits for a line on
- * descriptor 4, and starts the command. The command's stderr is passed as descriptor 5, because bash needs the terminal
- * as the shell's stderr. The job starts in the background and is then moved to the foreground. In a script, bash gives
- * a job the terminal only that way; dash has no such restriction.
- *
- * A status from 145 to 150 (128 plus the signal) means that the job was suspended. The script then writes `stopped` to
- * descriptor 3, and reads `fg` or `bg` from descriptor 4. The script uses recursion, because bash exits a loop when a
- * job is suspended.
- */
-export const TERMINAL_SCRIPT = `
-set -m
-sh -c 'echo "$$" >&3; read -r go <&4 || exit 1; exec 3>&- 4<&-; exec "$@" 2>&5 5>&-' leasehold "$@" &
-follow() {
-  if [ "$1" = fg ]; then fg >/dev/null; else bg >/dev/null; wait %%; fi
-  status=$?
-  [ "$status" -ge 145 ] && [ "$status" -le 150 ] && jobs %% >/dev/null 2>&1 || exit "$status"
-  echo stopped >&3
-  read -r where <&4 || exit 1
-  follow "$where"
-}
-follow fg
-`;

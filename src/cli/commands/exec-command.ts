@@ -64,10 +64,8 @@ When the lock is lost
   of the TTL, before anybody else can hold the lock. A watchdog process sends
   these signals, even if leasehold itself is killed, stopped or stalled.
   It cannot reach processes that left the session (setsid) or run as another
-  user (sudo). On macOS it reaches only the command's process group. On Windows
-  it cannot work, so leasehold exec refuses to start: use WSL.
-  If the whole machine or container freezes past these times, the command gets
-  only SIGKILL, after it wakes up. Until then it can overlap the next holder.
+  user (sudo). docs/reference/processes.md#limits lists all such limits. On
+  Windows it cannot work, so leasehold exec refuses to start: use WSL.
   With the default TTL, an API server that stalls for 12 s ends the command. Use
   '--ttl 5m' for work that must not be interrupted, such as a migration.
 

@@ -18,7 +18,8 @@ export class Cancellation {
     this.#processes = processes;
     // Check for an ignored signal instead of a handler, because programs that use `sigwait` or `signalfd` have none.
     this.#receivers = all.filter(
-      ({ id, group, isStopped }) => group === processes.group && !isStopped && !ignoresSignal(id, 'SIGTERM'),
+      ({ id, group, isStopped }) =>
+        group === processes.group && !isStopped && !ignoresSignal(id, 'SIGTERM'),
     );
     this.#unsignalledGroups = new Set(
       all.map(({ group }) => group).filter((group) => group !== processes.group),
@@ -44,9 +45,10 @@ export class Cancellation {
     const spared = new Set<number>();
     const spare = (id: number, isNested: boolean): void => {
       spared.add(id);
-      for (const child of all.filter(({ parent }) => parent === id)) {
-        // A nested `leasehold exec` forwards the signal to the group of its own command.
-        const isForwarded = isNested || isWatchdog(child.id);
+      const children = all.filter(({ parent }) => parent === id);
+      // A nested `leasehold exec`, which is the parent of a watchdog, forwards the signal to its own command.
+      const isForwarded = isNested || children.some((child) => isWatchdog(child.id));
+      for (const child of children) {
         if (isForwarded || !this.#unsignalledGroups.has(child.group)) spare(child.id, isForwarded);
       }
     };

@@ -1,12 +1,20 @@
 import { fork, type ChildProcess } from 'node:child_process';
+import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { CommandProcesses, groupsMarked, ownMark, watchdogVariables } from './command-processes.ts';
-import { notStarted, reasonOf } from '../../cli-runtime/exit-code-of.ts';
-import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import {
+  CommandProcesses,
+  groupsMarked,
+  ownOrigin,
+  watchdogVariables,
+} from './command-processes.ts';
+import { exitCodeOf, type CommandOutcome } from './command-outcome.ts';
+import { TerminalJob } from './terminal-job.ts';
 import { WATCHDOG } from '../../cli-runtime/programs.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import {
+  REPORTS_FD,
   machineNow,
+  type CommandLine,
   type Deadline,
   type FromWatchdog,
   type SignalPolicy,
@@ -14,18 +22,13 @@ import {
 } from './watchdog-messages.ts';
 import type { SignalHandling, SignalReceiver } from '../../cli-runtime/signal-receiver.ts';
 import { invalid } from '../../util/errors.ts';
-import { canBeResumed, inputOfCommand, isForeground, isJob } from '../terminal.ts';
+import { canBeResumed, inputOfCommand } from '../terminal.ts';
 
 /** The lock or the term that must be held while the command runs. */
 interface Protection {
   readonly validFor: number;
   readonly signal: AbortSignal;
 }
-
-/** How the command ended. `unwatched` means that the watchdog process died, so the command had to be terminated. */
-type CommandOutcome =
-  | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
-  | { readonly type: 'unwatched' };
 
 /**
  * The command's grace period after SIGTERM, as a fraction of the safety margin. The margin is the time from losing a
@@ -61,11 +64,10 @@ export function checkCanStopCommands(): void {
 export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
   readonly #policy: SignalPolicy;
-  /** The environment variable that marks the processes of the command, and those of nested commands. */
-  readonly #mark = ownMark();
-  readonly #ownsTerminal: boolean;
+  readonly #origin = ownOrigin();
   readonly #watchdog: ChildProcess;
   readonly #ended = Promise.withResolvers<CommandOutcome>();
+  #job: TerminalJob | undefined;
   #group: number | undefined;
   /** Whether the `start` message was sent to the watchdog and is still unanswered. */
   #starting = false;
@@ -74,24 +76,21 @@ export class CommandGuard implements SignalReceiver {
   #sent: Deadline = { validUntil: 0, killAt: 0 };
   #protection: Protection | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #stopped = false;
 
   /** @param margin - milliseconds from losing the lock or leadership until another process can take over */
   constructor(margin: number, policy: SignalPolicy) {
     this.#policy = policy;
     this.#margin = margin;
-    this.#ownsTerminal = inputOfCommand() === 'terminal';
     const { NODE_OPTIONS: _, ...env } = process.env;
     this.#watchdog = fork(WATCHDOG, {
       env: { ...env, ...watchdogVariables() },
       // Do not pass Node options such as --inspect to the watchdog. NODE_OPTIONS is removed above, because those
       // options are meant for the command.
       execArgv: ['--no-warnings'],
-      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      // Start the watchdog in a separate Unix session, so that it does not receive signals for our process group. The
-      // exception is a command that uses the terminal: the watchdog can control the terminal only from the terminal's
-      // session.
-      detached: !this.#ownsTerminal,
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc', 'pipe'],
+      // In its own Unix session, the watchdog gets no signal that is meant for our process group or our terminal. One
+      // such signal could otherwise kill or stop both processes.
+      detached: true,
     });
     this.#watchdog.on('message', (message: FromWatchdog) => this.#receive(message));
     this.#watchdog.on('error', () => void this.#onWatchdogExit());
@@ -113,20 +112,24 @@ export class CommandGuard implements SignalReceiver {
     signals: SignalHandling,
   ): Promise<number | undefined> {
     this.#protection = protection;
-    const wanted = inputOfCommand();
-    const input = wanted === 'terminal' && !this.#ownsTerminal ? 'inherit' : wanted;
-    const environment = { ...process.env, ...variables, [this.#mark]: '1' };
-    const line = { command, arguments: commandArguments, environment, mark: this.#mark, input };
     this.#sent = this.#deadline();
-    this.#starting = true;
-    this.#send({ type: 'start', line: { ...line, ...this.#policy }, deadline: this.#sent });
+    this.#start({
+      command,
+      arguments: commandArguments,
+      environment: { ...process.env, ...variables },
+      input: inputOfCommand(),
+      ...this.#origin,
+      ...this.#policy,
+    });
     signals.forwardTo(this);
     const stop = (): void => this.#stop(signals.isTerminating);
     protection.signal.addEventListener('abort', stop, { once: true });
     if (protection.signal.aborted) stop();
     this.#extend();
     try {
-      return exitCodeOf(await this.#ended.promise, command, protection.signal);
+      const outcome = await this.#ended.promise;
+      await this.#job?.close();
+      return exitCodeOf(outcome, command, protection.signal);
     } finally {
       this.#protection = undefined;
       clearTimeout(this.#timer);
@@ -147,14 +150,37 @@ export class CommandGuard implements SignalReceiver {
   suspend(): void {
     if (!canBeResumed()) return;
     // Use SIGSTOP, because the kernel ignores SIGTSTP in an orphaned process group.
-    this.#send({ type: 'signal', signal: 'SIGSTOP' }, () => process.kill(process.pid, 'SIGSTOP'));
+    const stop = { type: 'signal', signal: 'SIGSTOP' } as const;
+    if (this.#job?.helper === undefined) {
+      this.#send(stop, () => process.kill(process.pid, 'SIGSTOP'));
+      return;
+    }
+    // Stop only after the helper shell has taken the terminal from the command, or it would take it from the user's shell.
+    this.#job.requestStop();
+    this.#send(stop);
   }
 
   resume(): void {
-    const foreground = isForeground();
-    if (this.#stopped) this.#send({ type: 'resume', foreground });
-    else this.#send({ type: 'signal', signal: 'SIGCONT' });
-    this.#stopped = false;
+    if (!this.#job?.resume()) this.#send({ type: 'signal', signal: 'SIGCONT' });
+  }
+
+  #start(line: CommandLine): void {
+    const fail = ({ code = '', message }: NodeJS.ErrnoException): void =>
+      this.#ended.resolve({ type: 'failed', code, message });
+    if (line.input === 'terminal') {
+      const reports = this.#watchdog.stdio[REPORTS_FD] as Socket;
+      // The watchdog has died, which {@link #onWatchdogExit} reports.
+      if (reports.destroyed) return;
+      try {
+        this.#job = new TerminalJob(line, reports);
+        this.#job.exited.catch(fail);
+      } catch (error) {
+        fail(error as NodeJS.ErrnoException);
+      }
+      if (this.#job?.helper === undefined) return;
+    }
+    this.#starting = true;
+    this.#send({ type: 'start', line, deadline: this.#sent, helper: this.#job?.helper });
   }
 
   #receive(message: FromWatchdog): void {
@@ -162,15 +188,10 @@ export class CommandGuard implements SignalReceiver {
     switch (message.type) {
       case 'started':
         this.#group = message.group;
+        void this.#job?.start(message.group);
         break;
       case 'stopped':
-        if (!isJob()) {
-          this.#send({ type: 'resume', foreground: true });
-          break;
-        }
-        this.#stopped = true;
-        // Suspend this process too. The user's shell takes the terminal back only when this process is suspended.
-        process.kill(process.pid, 'SIGSTOP');
+        this.#job?.onStopped(message.signal);
         break;
       case 'cleanup-pending': {
         const seconds = String(this.#policy.cleanupTimeoutMs / 1_000);
@@ -242,21 +263,21 @@ export class CommandGuard implements SignalReceiver {
   #onWatchdogLate(): void {
     this.#watchdog.kill('SIGKILL');
     if (!this.#watchdog.connected || this.#group === undefined) return;
-    new CommandProcesses(this.#group, this.#mark).signal('SIGKILL');
+    new CommandProcesses(this.#group, this.#origin).signal('SIGKILL');
   }
 
   async #onWatchdogExit(): Promise<void> {
     const killAt = this.#killAt ?? this.#latestKillAt;
     const end = (group: number): Promise<void> =>
-      new CommandProcesses(group, this.#mark).end(() => machineNow() >= killAt);
+      new CommandProcesses(group, this.#origin).end(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
     // The watchdog may have started the command and then died before reporting the command's PID. Find the command's
-    // processes by the environment variable `#mark`.
+    // processes by their mark.
     for (
       const until = machineNow() + UNREPORTED_START_MS;
       this.#starting && machineNow() < until;
     ) {
-      await Promise.all(groupsMarked(this.#mark).map(end));
+      await Promise.all(groupsMarked(this.#origin.mark).map(end));
       await delay(MIN_POLL_MS);
     }
     this.#ended.resolve({ type: this.#killAt === undefined ? 'unwatched' : 'terminated' });
@@ -270,29 +291,5 @@ export class CommandGuard implements SignalReceiver {
   #send(message: ToWatchdog, sent?: () => void): void {
     // If the channel is closed, the watchdog has died, and {@link #onWatchdogExit} terminates the command.
     if (this.#watchdog.connected) this.#watchdog.send(message, () => sent?.());
-  }
-}
-
-function exitCodeOf(
-  ending: CommandOutcome,
-  command: string,
-  protectedBy: AbortSignal,
-): number | undefined {
-  switch (ending.type) {
-    case 'failed':
-      return notStarted(command, ending);
-    case 'ended':
-      if (ending.leftovers) {
-        printMessage(
-          'terminated the processes that the command had left running, before releasing the lock',
-        );
-      }
-      return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
-    case 'terminated':
-      printMessage(`${reasonOf(protectedBy)}; the command was ended`);
-      return undefined;
-    case 'unwatched':
-      printMessage('the watchdog was killed, so the command was ended');
-      return EXIT.internal;
   }
 }

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { environmentOf, hasProcfs, liveProcess, processIds, type LiveProcess } from '../procfs.ts';
+import type { CommandOrigin } from './watchdog-messages.ts';
 
 const POLL_MS = 10;
 /**
@@ -26,19 +27,26 @@ const EXEC_SESSION_VARIABLE = 'LEASEHOLD_WATCHES_IN';
  */
 export class CommandProcesses {
   readonly #group: number;
-  readonly #mark: string;
+  readonly #origin: CommandOrigin;
 
-  /**
-   * @param group - the command's process group, which equals the PID of its first process
-   * @param mark - see {@link ownMark}
-   */
-  constructor(group: number, mark: string) {
+  /** @param group - the command's process group, which equals the PID of its first process */
+  constructor(group: number, origin: CommandOrigin) {
     this.#group = group;
-    this.#mark = mark;
+    this.#origin = origin;
   }
 
   get group(): number {
     return this.#group;
+  }
+
+  get hasGroup(): boolean {
+    return stateOf(-this.#group) !== 'gone';
+  }
+
+  /** Whether the command, or one of its shell jobs, is known to be in the foreground of a terminal. */
+  get hasTerminal(): boolean {
+    const foreground = liveProcess(this.#group)?.foregroundGroup;
+    return foreground !== undefined && this.list([foreground]).length > 0;
   }
 
   /** Whether the process is still running in the command's process group, where our signals reach it. */
@@ -134,17 +142,17 @@ export class CommandProcesses {
 
   /** Returns the command's live processes. Returns an empty array without `/proc`. */
   list(ids: readonly number[] = processIds()): LiveProcess[] {
-    const own = liveProcess(process.pid);
+    const { mark, exec } = this.#origin;
     const belongsToCommand = ({ id, group, session }: LiveProcess): boolean => {
       if (group === this.#group || session === this.#group) return true;
       // In a terminal, the Unix session also contains the other jobs of the user's shell. So include only processes
-      // that have the environment variable `#mark`.
-      if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
-      if (session !== id || !isMarked(id, this.#mark)) return false;
+      // that have the environment variable `mark`.
+      if (session === exec?.session) return group !== exec.group && isMarked(id, mark);
+      if (session !== id || !isMarked(id, mark)) return false;
       // The process with this `id` may be the watchdog of a nested `leasehold exec`. Count such a watchdog as part of
       // the command only if the nested `leasehold exec` runs in the command's Unix session.
       const watched = execSessionOf(id);
-      return watched !== undefined && (watched === this.#group || watched === own?.session);
+      return watched !== undefined && (watched === this.#group || watched === exec?.session);
     };
     return ids.flatMap((id) => {
       const process = liveProcess(id);
@@ -153,9 +161,9 @@ export class CommandProcesses {
   }
 }
 
-/** The name of the environment variable that marks the processes of our command. Its value is 1. */
-export function ownMark(): string {
-  return `${MARK_PREFIX}${String(process.pid)}`;
+/** Returns the origin of a command that this process is about to start. The value of the mark is 1. */
+export function ownOrigin(): CommandOrigin {
+  return { mark: `${MARK_PREFIX}${String(process.pid)}`, exec: liveProcess(process.pid) };
 }
 
 /**
@@ -191,7 +199,7 @@ function signalGroup(group: number, signal: NodeJS.Signals): void {
 }
 
 /** @param target - a process id, or a negative process group id, as for `kill` */
-function sendSignal(target: number, signal: NodeJS.Signals): void {
+export function sendSignal(target: number, signal: NodeJS.Signals): void {
   try {
     process.kill(target, signal);
   } catch {

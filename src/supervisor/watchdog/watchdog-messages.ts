@@ -1,7 +1,11 @@
+/** The watchdog's file descriptor on which the helper shell of a command in the terminal reports. */
+export const REPORTS_FD = 4;
+/** The `$0` of that helper shell, by which the watchdog of an outer `leasehold exec` recognizes it. */
+export const HELPER_NAME = 'leasehold-terminal';
+
 /**
  * When the watchdog terminates the command unless the lock is renewed. Times are milliseconds of {@link machineNow}.
  */
-
 export interface Deadline {
   /** When the lock's validity ends and the watchdog sends SIGTERM. */
   readonly validUntil: number;
@@ -21,12 +25,19 @@ export interface CleanupReport {
   readonly names: readonly string[];
 }
 
-export interface CommandLine extends SignalPolicy {
-  readonly command: string;
-  readonly arguments: readonly string[];
-  readonly environment: Readonly<Record<string, string | undefined>>;
+/** What distinguishes the processes of a command from others, besides its process group. */
+export interface CommandOrigin {
   /** Name of an environment variable that only this command and its children have. */
   readonly mark: string;
+  /** The Unix session and process group of `leasehold exec`. Undefined without `/proc`. */
+  readonly exec: { readonly session: number; readonly group: number } | undefined;
+}
+
+export interface CommandLine extends SignalPolicy, CommandOrigin {
+  readonly command: string;
+  readonly arguments: readonly string[];
+  /** The environment, without the mark. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
   /**
    * The command's stdin.
    *
@@ -38,18 +49,23 @@ export interface CommandLine extends SignalPolicy {
 }
 
 export type ToWatchdog =
-  | { readonly type: 'start'; readonly line: CommandLine; readonly deadline: Deadline }
+  | {
+      readonly type: 'start';
+      readonly line: CommandLine;
+      readonly deadline: Deadline;
+      /** The PID of the helper shell, if that starts the command in the terminal. */
+      readonly helper: number | undefined;
+    }
   | { readonly type: 'extend'; readonly deadline: Deadline }
   /** Terminate the command. While the lock is valid, later `extend` messages can still postpone the SIGKILL. */
   | { readonly type: 'end'; readonly killAt: number }
-  | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
-  /** The reply to a `stopped` message: continue the command, in the foreground or in the background of the terminal. */
-  | { readonly type: 'resume'; readonly foreground: boolean };
+  | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export type FromWatchdog =
+  /** The watchdog guards this process group. In a terminal, the command may start now. */
   | { readonly type: 'started'; readonly group: number }
   /** The command in the terminal was suspended, for example by Ctrl-Z. */
-  | { readonly type: 'stopped' }
+  | { readonly type: 'stopped'; readonly signal: number }
   | CleanupReport
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   /** The watchdog terminated the command, on request or because a deadline passed. All its processes have exited. */

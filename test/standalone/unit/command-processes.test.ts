@@ -1,14 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { CommandProcesses, ownMark } from '../../../src/supervisor/watchdog/command-processes.ts';
+import { CommandProcesses, ownOrigin } from '../../../src/supervisor/watchdog/command-processes.ts';
 
 /** Ends a command that handles no signals, and returns the first signal that the command received. */
 async function firstSignal(isLate: () => boolean): Promise<NodeJS.Signals | null> {
   const child = spawn('sleep', ['1000'], { detached: true, stdio: 'ignore' });
   onTestFinished(() => void child.kill('SIGKILL'));
   if (child.pid === undefined) throw new Error('the command did not start');
-  await Promise.all([once(child, 'exit'), new CommandProcesses(child.pid, ownMark()).end(isLate)]);
+  await Promise.all([
+    once(child, 'exit'),
+    new CommandProcesses(child.pid, ownOrigin()).end(isLate),
+  ]);
   return child.signalCode;
 }
 

@@ -1,0 +1,34 @@
+import { notStarted, reasonOf } from '../../cli-runtime/exit-code-of.ts';
+import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
+import type { FromWatchdog } from './watchdog-messages.ts';
+
+/** How the command ended. `unwatched` means that the watchdog process died, so the command had to be terminated. */
+export type CommandOutcome =
+  | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
+  | { readonly type: 'unwatched' };
+
+/** Prints the reason unless the command exited by itself. Returns undefined if the lock or term was lost. */
+export function exitCodeOf(
+  ending: CommandOutcome,
+  command: string,
+  protectedBy: AbortSignal,
+): number | undefined {
+  switch (ending.type) {
+    case 'failed':
+      return notStarted(command, ending);
+    case 'ended':
+      if (ending.leftovers) {
+        printMessage(
+          'terminated the processes that the command had left running, before releasing the lock',
+        );
+      }
+      return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
+    case 'terminated':
+      printMessage(`${reasonOf(protectedBy)}; the command was ended`);
+      return undefined;
+    case 'unwatched':
+      printMessage('the watchdog was killed, so the command was ended');
+      return EXIT.internal;
+  }
+}

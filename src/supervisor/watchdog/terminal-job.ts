@@ -1,0 +1,140 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { constants } from 'node:os';
+import type { Writable } from 'node:stream';
+import { SHELL, isForeground, isJob, untilForeground } from '../terminal.ts';
+import { HELPER_NAME, type CommandLine } from './watchdog-messages.ts';
+
+/**
+ * Runs a command in its own process group, in the foreground of the terminal. Node cannot do that. A POSIX shell with
+ * job control can, if the shell runs in the terminal's Unix session. `$1` is the mark, and the rest is the command.
+ *
+ * - Descriptor 3 leads to the watchdog, which so learns of the command's exit even if leasehold is stopped. It gets
+ *   `ready PID`, `stopped SIGNAL` and `exited STATUS`.
+ * - Descriptor 4 comes from leasehold: `go` starts the command, and `fg` or `bg` resumes it.
+ * - Descriptor 5 is the command's stderr, because bash needs the terminal as its own.
+ *
+ * On a normal exit, the helper gives the terminal to the process group of leasehold. If the user's shell has the
+ * terminal by then, its next read fails, and it exits. So unless the job was in the foreground, the helper ends by
+ * SIGKILL.
+ *
+ * For bash:
+ *
+ * - The job starts in the background, because in a script only `fg` gives it the terminal.
+ * - The helper ignores signals, because it stays in the process group of leasehold.
+ * - `follow` is recursive, because a suspended job ends a loop.
+ * - `status` is preset, because a job that dies of SIGINT ends the script.
+ * - `wait` gets no stderr, through which it would take the terminal.
+ *
+ * A status from 145 to 150 means a suspended job, if the job is still listed. dash lists a finished job one more time.
+ */
+const HELPER_SCRIPT = `
+set -m
+${SHELL} -c '
+  echo "ready $$" >&3
+  exec 3>&-
+  read -r _ <&4 || exit 1
+  export "$1=1"
+  shift
+  exec "$@" 2>&5 4<&- 5>&-' leasehold "$@" &
+trap '' HUP INT QUIT TERM USR1 USR2 PIPE TSTP
+trap 'report exited "$status"' EXIT
+report() { echo "$*" 2>/dev/null >&3; }
+is_listed() { jobs %% >/dev/null 2>&1; }
+follow() {
+  status=130
+  if [ "$1" = fg ]; then fg >/dev/null; else bg >/dev/null; wait %% 2>/dev/null; fi
+  status=$?
+  if [ "$status" -ge 145 ] && [ "$status" -le 150 ] && is_listed && is_listed; then
+    report stopped "$((status - 128))"
+    read -r where <&4 && follow "$where"
+  elif [ "$1" = fg ]; then
+    exit
+  else
+    report exited "$status"
+  fi
+  kill -s KILL "$$"
+}
+follow fg
+`;
+
+/** The kernel stops a background process by these signals when it uses the terminal. */
+const TERMINAL_ACCESS_SIGNALS = [constants.signals.SIGTTIN, constants.signals.SIGTTOU];
+
+/**
+ * The job control of a command that uses the terminal. The watchdog cannot do it, because it is outside the terminal's
+ * Unix session. To the user's shell, leasehold stands for the command: it is stopped and resumed with the command.
+ */
+export class TerminalJob {
+  /** Resolves when the helper shell has exited. Rejects if it could not be started. */
+  readonly exited: Promise<void>;
+  readonly #helper: ChildProcess;
+  #isStopped = false;
+  #isStopRequested = false;
+
+  /**
+   * @param reports - our end of the watchdog's socket for reports, which the helper shell takes over
+   * @throws Error if `spawn()` fails synchronously, as when there are too many arguments
+   */
+  constructor(line: CommandLine, reports: Socket) {
+    const words = [line.mark, line.command, ...line.arguments];
+    this.#helper = spawn(SHELL, ['-c', HELPER_SCRIPT, HELPER_NAME, ...words], {
+      env: line.environment,
+      stdio: ['inherit', 'inherit', 0, reports, 'pipe', 2],
+    });
+    // The watchdog detects the helper's exit by the end of that socket.
+    reports.destroy();
+    this.exited = new Promise((resolve, reject) => {
+      this.#helper.once('exit', () => resolve()).on('error', reject);
+    });
+    this.#input?.on('error', () => undefined);
+  }
+
+  /** The PID of the helper shell, while it runs. */
+  get helper(): number | undefined {
+    const { exitCode, signalCode, pid } = this.#helper;
+    return exitCode === null && signalCode === null ? pid : undefined;
+  }
+
+  /** Starts the command. Call this only after the watchdog has confirmed the process group. */
+  async start(group: number): Promise<void> {
+    await untilForeground(group);
+    this.#input?.write('go\n');
+  }
+
+  /** Makes the next stop of the command stop leasehold too, even if its parent has no job control. */
+  requestStop(): void {
+    this.#isStopRequested = true;
+  }
+
+  onStopped(signal: number): void {
+    const needsTerminal = TERMINAL_ACCESS_SIGNALS.includes(signal);
+    // After `bg`, the `fg` of bash sends no SIGCONT. The command gets the terminal back when it first needs it.
+    this.#isStopped = this.#isStopRequested || (isJob() && !(needsTerminal && isForeground()));
+    this.#isStopRequested = false;
+    // The user's shell takes the terminal back only when this process is stopped. An outer leasehold needs the reason.
+    if (this.#isStopped) process.kill(process.pid, needsTerminal ? signal : 'SIGSTOP');
+    else this.#input?.write('fg\n');
+  }
+
+  /** @returns whether the job was stopped */
+  resume(): boolean {
+    if (!this.#isStopped) return false;
+    this.#isStopped = false;
+    this.#input?.write(isForeground() ? 'fg\n' : 'bg\n');
+    return true;
+  }
+
+  /** Call this after the command has ended. Resolves when the helper shell no longer uses the terminal. */
+  async close(): Promise<void> {
+    this.#input?.end();
+    // Somebody may have stopped the helper.
+    if (this.helper !== undefined) this.#helper.kill('SIGCONT');
+    await this.exited.catch(() => undefined);
+  }
+
+  /** Undefined if the helper could not be started. */
+  get #input(): Writable | undefined {
+    return this.#helper.pid === undefined ? undefined : (this.#helper.stdio[4] as Writable);
+  }
+}

@@ -1,0 +1,122 @@
+/** The ways to start a command under a lock, and to signal its processes. A cell has one value of each dimension. */
+const DIMENSIONS = {
+  entry: ['exec', 'elect', 'run', 'bash'],
+  // `pty` is a script in a terminal, as on Buildkite or under `ssh -t`. `job` is a job of an interactive shell.
+  terminal: ['none', 'pty', 'piped', 'job'],
+  // The `guard` is the watchdog, the renewal process of the bash client, or the application under `run`.
+  target: ['shell', 'leasehold', 'guard', 'both', 'group', 'session', 'tree', 'terminal'],
+  signals: [
+    ...(['TERM', 'INT', 'HUP', 'KILL', 'STOP', 'TSTP'] as const),
+    ...(['TERM-KILL', 'CtrlZ-KILL', 'close-KILL', 'close'] as const),
+  ],
+  shape: ['direct', 'script', 'timeout', 'setsid', 'env', 'env-timeout', 'nested'],
+  tool: ['plain', 'stubborn', 'cleaning'],
+} as const;
+
+type Dimension = keyof typeof DIMENSIONS;
+export type Cell = { readonly [D in Dimension]: (typeof DIMENSIONS)[D][number] };
+
+const NAMES = Object.keys(DIMENSIONS) as Dimension[];
+
+interface Limit {
+  /** The first words of the limit in docs/reference/processes.md. */
+  readonly title: string;
+  readonly applies: (cell: Cell) => boolean;
+  /** A cell in which the command outlives the lock. */
+  readonly example: string;
+}
+
+const stops = ({ signals }: Cell): boolean => /STOP|TSTP/.test(signals);
+
+export const LIMITS: readonly Limit[] = [
+  {
+    title: 'A process calls `setsid`',
+    applies: ({ shape }) => shape === 'setsid',
+    example: 'exec/none/leasehold/TERM/setsid/plain',
+  },
+  {
+    title: 'A process leaves the process group and clears its environment',
+    applies: ({ entry, terminal, shape }) =>
+      shape === 'env-timeout' && (entry === 'bash' || terminal === 'pty' || terminal === 'job'),
+    example: 'exec/pty/leasehold/TERM/env-timeout/stubborn',
+  },
+  {
+    title: 'Both guarding processes are killed or stopped',
+    applies: ({ entry, target, signals }) =>
+      entry !== 'run' &&
+      (target === 'both'
+        ? /KILL|STOP/.test(signals)
+        : target === 'guard' && signals === 'CtrlZ-KILL'),
+    example: 'exec/none/both/KILL/direct/plain',
+  },
+  {
+    title: 'The renewal process of the bash client is stopped',
+    applies: (cell) =>
+      cell.entry === 'bash' && /guard|both|session|tree/.test(cell.target) && stops(cell),
+    example: 'bash/none/guard/STOP/direct/plain',
+  },
+  {
+    title: 'All processes freeze',
+    applies: ({ target, signals }) => target === 'tree' && signals === 'STOP',
+    example: 'exec/none/tree/STOP/direct/plain',
+  },
+  {
+    title: 'The application of `run` is stopped',
+    applies: (cell) => cell.entry === 'run' && stops(cell) && !/shell|leasehold/.test(cell.target),
+    example: 'run/none/guard/STOP/direct/plain',
+  },
+  {
+    title: 'The application of `run` has child processes',
+    applies: ({ entry, shape }) => entry === 'run' && shape !== 'direct',
+    example: 'run/none/guard/KILL/script/plain',
+  },
+];
+
+function isPossible({ terminal, target, signals }: Cell): boolean {
+  if ((target === 'terminal') !== (signals === 'close')) return false;
+  if (signals.startsWith('close')) return terminal !== 'none';
+  return signals !== 'CtrlZ-KILL' || terminal === 'job';
+}
+
+export function nameOf(cell: Cell): string {
+  return NAMES.map((name) => cell[name]).join('/');
+}
+
+/** Returns the cells of a pattern such as `exec,elect/job/group/KILL/direct/*`. */
+export function cellsOf(pattern: string): Cell[] {
+  const parts = pattern.split('/');
+  let cells: object[] = [{}];
+  for (const [index, name] of NAMES.entries()) {
+    const wanted = parts[index]?.split(',') ?? [];
+    const values = DIMENSIONS[name].filter((value) => wanted[0] === '*' || wanted.includes(value));
+    if (wanted[0] !== '*' && values.length < Math.max(1, wanted.length)) {
+      throw new Error(`${pattern}: the ${name} must be * or among ${DIMENSIONS[name].join()}`);
+    }
+    cells = cells.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
+  }
+  return (cells as Cell[]).filter(isPossible);
+}
+
+export function isPromisedSafe(cell: Cell): boolean {
+  return !LIMITS.some(({ applies }) => applies(cell));
+}
+
+/** Adds cells until the result has each pair of values that a cell without a limit can have. */
+export function withAllPairs(given: readonly Cell[]): Cell[] {
+  const pairsOf = (cell: Cell): string[] =>
+    NAMES.flatMap((a, index) => NAMES.slice(0, index).map((b) => [a, cell[a], b, cell[b]].join()));
+  const cells = [...given];
+  const covered = new Set(given.flatMap(pairsOf));
+  const candidates = cellsOf('*/*/*/*/*/*')
+    .filter(isPromisedSafe)
+    .map((cell) => ({ cell, pairs: pairsOf(cell) }));
+  // Prefer the cells that add the most pairs.
+  for (let wanted = NAMES.length ** 2; wanted > 0; wanted -= 1) {
+    for (const { cell, pairs } of candidates) {
+      if (pairs.filter((pair) => !covered.has(pair)).length < wanted) continue;
+      cells.push(cell);
+      for (const pair of pairs) covered.add(pair);
+    }
+  }
+  return cells;
+}
