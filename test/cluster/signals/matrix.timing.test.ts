@@ -22,7 +22,7 @@ const COMBINATIONS = [
   'exec,bash/none,pty/leasehold,guard,group,session/KILL,STOP/direct/stubborn',
   'exec/none,pty/leasehold,group/KILL/timeout,env-timeout,nested/stubborn',
   'exec,elect/job/group/KILL,STOP,CtrlZ-KILL,close-KILL/direct,script/stubborn',
-  'exec/none,pty/group,tree/TERM-KILL/script,timeout,nested/cleaning',
+  'exec/none,pty,leader/group,tree/TERM-KILL/script,timeout,nested/cleaning',
   'exec,bash/job,piped/terminal/close/script,timeout/stubborn',
   'run/none,job/leasehold,guard,group/TERM,KILL/direct/plain',
 ];

@@ -1,8 +1,9 @@
 /** The ways to start a command under a lock, and to signal its processes. A cell has one value of each dimension. */
 const DIMENSIONS = {
   entry: ['exec', 'elect', 'run', 'bash'],
-  // `pty` is a script in a terminal, as on Buildkite or under `ssh -t`. `job` is a job of an interactive shell.
-  terminal: ['none', 'pty', 'piped', 'job'],
+  // `pty` is a script in a terminal, as under `ssh -t`. As `leader`, leasehold replaces that script, as the last command
+  // of a step on Buildkite does. `job` is a job of an interactive shell.
+  terminal: ['none', 'pty', 'leader', 'piped', 'job'],
   // The `guard` is the watchdog, the renewal process of the bash client, or the application under `run`.
   target: ['shell', 'leasehold', 'guard', 'both', 'group', 'session', 'tree', 'terminal'],
   signals: [
@@ -37,7 +38,7 @@ export const LIMITS: readonly Limit[] = [
   {
     title: 'A process leaves the process group and clears its environment',
     applies: ({ entry, terminal, shape }) =>
-      shape === 'env-timeout' && (entry === 'bash' || terminal === 'pty' || terminal === 'job'),
+      shape === 'env-timeout' && (entry === 'bash' || /pty|leader|job/.test(terminal)),
     example: 'exec/pty/leasehold/TERM/env-timeout/stubborn',
   },
   {
@@ -72,7 +73,8 @@ export const LIMITS: readonly Limit[] = [
   },
 ];
 
-function isPossible({ terminal, target, signals }: Cell): boolean {
+function isPossible({ entry, terminal, target, signals }: Cell): boolean {
+  if (terminal === 'leader' && (entry === 'bash' || target === 'shell')) return false;
   if ((target === 'terminal') !== (signals === 'close')) return false;
   if (signals.startsWith('close')) return terminal !== 'none';
   return signals !== 'CtrlZ-KILL' || terminal === 'job';

@@ -6,9 +6,9 @@ import { MATRIX_NEEDS, useMatrix } from './matrix.ts';
 
 const CELLS = [
   'exec/job/group/CtrlZ-KILL/direct/stubborn',
-  'exec/pty/group/TERM-KILL/script/cleaning',
+  'exec/leader/group/TERM-KILL/script/cleaning',
   'elect/job/group/STOP/timeout/plain',
-  'bash/none/group/KILL/script/stubborn',
+  'bash/none/guard/KILL/script/stubborn',
   'run/none/guard/KILL/direct/plain',
 ].flatMap(cellsOf);
 

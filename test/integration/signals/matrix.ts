@@ -57,7 +57,7 @@ async function startShell(
   environment: Readonly<Record<string, string>>,
 ): Promise<Program> {
   const script = join(home, 'step.sh');
-  await writeFile(script, `${line}\ntrue\n`);
+  await writeFile(script, cell.terminal === 'leader' ? `exec ${line}` : `${line}\ntrue\n`);
   if (cell.terminal === 'none') return Program.spawn('setsid', ['bash', script], environment);
   const words = cell.terminal === 'job' ? ['--norc', '-i'] : [script];
   const program = Program.commandInTerminal(['bash', ...words], environment);
@@ -76,11 +76,12 @@ function targetsOf(cell: Cell, all: readonly LiveProcess[], root: number): numbe
   const shell = cell.terminal === 'none' ? all.find(({ id }) => id === root) : childrenOf(root)[0];
   if (!shell) throw new Error('the shell has exited');
   const tree = [shell, ...treeOf(shell.id)];
+  const holder = cell.terminal === 'leader' ? tree : tree.slice(1);
   // The bash client works in two nested subshells of the script.
   const [leasehold, guard] =
     cell.entry === 'bash'
       ? tree.filter(named(/^bash \S+step\.sh/)).slice(1)
-      : [tree[1], tree.slice(2).find(named(/watchdog|application\.ts/))];
+      : [holder[0], holder.slice(1).find(named(/watchdog|application\.ts/))];
   if (!leasehold || !guard) throw new Error('the holder has exited');
   const idsOf = (some: readonly LiveProcess[]): number[] => some.map(({ id }) => id);
   return {
