@@ -30,6 +30,9 @@ const LAYERS = [
 /** These layers do not import from each other. */
 const PROGRAMS = ['operator', 'supervisor', 'sidecar', 'dashboard'];
 
+/** `admin` has the commands for people. Other programs share code with it through a lower layer. */
+const USERS_OF_ADMIN = ['admin', 'dashboard', 'cli'];
+
 const PRIMITIVES = ['hold', 'lock', 'election', 'group', 'shards', 'schedule', 'state'];
 const DASHBOARD = ['shared', 'server', 'web'];
 const TOOLS = ['harness', 'test', 'bench', 'demo', 'examples', 'scripts', 'docs'];
@@ -51,7 +54,12 @@ function after(order: readonly string[], name: string): string[] {
 }
 
 function forbiddenIn(layer: string): string[] {
-  return [...after(LAYERS, layer), ...(PROGRAMS.includes(layer) ? PROGRAMS : []), ...TOOLS];
+  return [
+    ...after(LAYERS, layer),
+    ...(PROGRAMS.includes(layer) ? PROGRAMS : []),
+    ...(USERS_OF_ADMIN.includes(layer) ? [] : ['admin']),
+    ...TOOLS,
+  ];
 }
 
 function sublayers(layer: string, order: readonly string[]): Config[] {

@@ -7,7 +7,7 @@ import { lockDelayOf } from '../protocol/lock-delay.ts';
 import { REVOKER } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../kube/outcome.ts';
 import { errorOf, unlessNotFound } from '../kube/status-error.ts';
-import { deleteRevokedSession, belongsTo, settleLock } from '../admin/repair/revoke.ts';
+import { deleteRevokedSession, belongsTo, settleLock } from '../session/revoke.ts';
 import { compareAndSwap, type CasContext } from '../kube/lease/compare-and-swap.ts';
 import { RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { NO_LEASE, type AnnouncedSession, type AnnouncedTerm } from '../kube/lease/announcer.ts';

@@ -10,7 +10,7 @@ import { listAllLeases } from '../../kube/lease/lease-list.ts';
 import { userName } from '../../kube/access-review.ts';
 import { lacksPermission } from '../../kube/rejection.ts';
 import { errorOf } from '../../kube/status-error.ts';
-import type { ListLeases } from '../repair/revoke.ts';
+import type { ListLeases } from '../../session/revoke.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { withProgramName } from '../../cli-runtime/invocation.ts';

@@ -10,7 +10,7 @@ import {
   revoke,
   settleLocks,
   type SettledLock,
-} from '../repair/revoke.ts';
+} from '../../session/revoke.ts';
 import {
   observationTime,
   observeSession,

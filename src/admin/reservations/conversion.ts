@@ -11,7 +11,7 @@ import {
 } from '../../protocol/reservation.ts';
 import { isSessionRevoked } from '../../protocol/session-lease.ts';
 import { LeaseholdError, textOf } from '../../util/errors.ts';
-import { revokeIf } from '../repair/revoke.ts';
+import { revokeIf } from '../../session/revoke.ts';
 import { readRecord, removeEntries } from './runs.ts';
 
 /** Sends the conversion as a dry run, so that a policy rejects the command before its wait. */

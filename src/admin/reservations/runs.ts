@@ -4,7 +4,7 @@ import type { Lease } from '../../protocol/lease.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { hasReservationLabel, statedOwner } from '../../protocol/reservation.ts';
 import { isSession } from '../../protocol/session-lease.ts';
-import { settleLock } from '../repair/revoke.ts';
+import { settleLock } from '../../session/revoke.ts';
 
 /** What one run of `leasehold reserve` has stored. The run may be waiting, converted, dead or revoked. */
 export interface Run {

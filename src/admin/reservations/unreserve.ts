@@ -2,7 +2,7 @@ import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { reservationOf } from '../../protocol/reservation.ts';
 import { pause } from '../../util/clock.ts';
-import { deleteRevokedSession, revokeIf } from '../repair/revoke.ts';
+import { deleteRevokedSession, revokeIf } from '../../session/revoke.ts';
 import { readRecord, readRuns, removeEntries } from './runs.ts';
 
 /**

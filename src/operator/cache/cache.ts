@@ -13,7 +13,7 @@ import { cachedJob, type CachedJob } from './cached-job.ts';
 import { HolderChanges } from './holder-changes.ts';
 import { cachedLock, LockStore, type CachedLock } from './lock-store.ts';
 import { LockingPodStore } from './locking-pod-store.ts';
-import { observedPod, type ObservedPod } from './observed-pod.ts';
+import { observedPod, type ObservedPod } from '../../protocol/observed-pod.ts';
 import { PodStore } from './pod-store.ts';
 import { Store, keyOfName, type NamespacedName } from './store.ts';
 import { StuckQueues } from './stuck-queues.ts';

@@ -1,4 +1,4 @@
-import { belongsTo } from '../../admin/repair/revoke.ts';
+import { belongsTo } from '../../session/revoke.ts';
 import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';

@@ -1,6 +1,6 @@
 import { parseVersion } from '../../protocol/lease.ts';
 import type { KnownPods } from '../proofs/holder-identity.ts';
-import { withReportTimes, type ObservedPod } from './observed-pod.ts';
+import { withReportTimes, type ObservedPod } from '../../protocol/observed-pod.ts';
 import { Store } from './store.ts';
 
 /**

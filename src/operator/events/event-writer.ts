@@ -12,7 +12,7 @@ import { LEASE_API_VERSION } from '../../protocol/lease.ts';
 import type { Clock } from '../../util/clock.ts';
 import { BestEffortQueue } from '../best-effort-queue.ts';
 import { EVENT_WRITES } from '../concurrency.ts';
-import type { ContainerEnd } from '../proofs/death.ts';
+import type { ContainerEnd } from '../../protocol/death-proof.ts';
 import { RateLimiter } from '../rate-limiter.ts';
 import { EventSeries, type Admitted } from './event-series.ts';
 import { podLockNotices } from './pod-lock-notices.ts';

@@ -2,7 +2,7 @@ import type { EventLogger } from '../../client/log.ts';
 import { OUT_OF_SERVICE_TAINT } from '../../protocol/pod-lock/node-state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { textOf } from '../../util/errors.ts';
-import { AMBIGUOUS_EXIT_CODE, type ContainerEnd, type Doubt } from '../proofs/death.ts';
+import { AMBIGUOUS_EXIT_CODE, type ContainerEnd, type Doubt } from '../../protocol/death-proof.ts';
 import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 import type { Report, Reporter } from './report.ts';
 

@@ -7,7 +7,7 @@ import type { JobName, LockingJob, OwnerRef } from '../../protocol/pod-lock/job.
 import type { PodReleaseReason } from '../../protocol/pod-lock/release-rules.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
 import type { TermEnd } from '../proofs/term-end.ts';
-import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
+import type { ContainerEnd, Doubt, Proof } from '../../protocol/death-proof.ts';
 import type { NodeShutdown } from '../proofs/node-shutdown.ts';
 
 export interface PodRef {

@@ -1,5 +1,5 @@
 import { invalid, textOf, type LeaseholdError } from '../../util/errors.ts';
-import type { ObservedPod } from '../cache/observed-pod.ts';
+import type { ObservedPod } from '../../protocol/observed-pod.ts';
 
 /** The Pods of a namespace, and the other data needed to map a holder identity to its Pod. */
 export interface KnownPods {

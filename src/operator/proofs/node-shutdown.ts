@@ -7,8 +7,8 @@ import {
 } from '../../protocol/lease.ts';
 import { timeToRenew } from '../../protocol/renewal-timing.ts';
 import { isSession, isSessionRevoked, renewedAtServer } from '../../protocol/session-lease.ts';
-import type { ObservedPod } from '../cache/observed-pod.ts';
-import { mayServeOutside, RESOLUTION_MS } from './death.ts';
+import type { ObservedPod } from '../../protocol/observed-pod.ts';
+import { mayServeOutside, RESOLUTION_MS } from '../../protocol/death-proof.ts';
 
 /** The evidence that a process is dead: its Pod is terminating or deleted, on a node that is out of service. */
 export interface NodeShutdown {

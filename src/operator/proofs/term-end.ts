@@ -2,8 +2,8 @@ import { leaderPodOf } from '../../protocol/leader-pod.ts';
 import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { timeToRenew } from '../../protocol/renewal-timing.ts';
 import { renewedAtServer } from '../../protocol/session-lease.ts';
-import type { ObservedPod } from '../cache/observed-pod.ts';
-import { endSince, judge, type ContainerEnd, type Judgement } from './death.ts';
+import type { ObservedPod } from '../../protocol/observed-pod.ts';
+import { endSince, judge, type ContainerEnd, type Judgement } from '../../protocol/death-proof.ts';
 import { holdersOf, type KnownPods } from './holder-identity.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { asLease } from '../../../src/kube/lease/lease-shape.ts';
-import { mayRunIn } from '../../../src/operator/proofs/death.ts';
+import { mayRunIn } from '../../../src/protocol/death-proof.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { held, pod, proof, proofOfTerm, restarted, session } from './operator-fixtures.ts';
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ANY_CONTAINER, type Lease } from '../../../src/protocol/lease.ts';
-import type { Verdict } from '../../../src/operator/proofs/death.ts';
-import { observedPod, type ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import type { Verdict } from '../../../src/protocol/death-proof.ts';
+import { observedPod, type ObservedPod } from '../../../src/protocol/observed-pod.ts';
 import { forAll } from '../fuzz/budget.ts';
 import {
   OWNER,

@@ -1,8 +1,8 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { newSessionLease } from '../../../src/protocol/session-lease.ts';
-import { verdictOn, type Proof, type Verdict } from '../../../src/operator/proofs/death.ts';
+import { verdictOn, type Proof, type Verdict } from '../../../src/protocol/death-proof.ts';
 import { holderPatterns, type KnownPods } from '../../../src/operator/proofs/holder-identity.ts';
-import { observedPod, type ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import { observedPod, type ObservedPod } from '../../../src/protocol/observed-pod.ts';
 import { PodStore } from '../../../src/operator/cache/pod-store.ts';
 import {
   verdictOnTerm,

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DELETION_COST } from '../../../src/operator/cache/observed-pod.ts';
+import { DELETION_COST } from '../../../src/protocol/observed-pod.ts';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { done, unknown } from '../sim/world/responses.ts';

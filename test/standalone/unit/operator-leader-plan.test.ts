@@ -7,7 +7,7 @@ import {
   podOfLeader,
   type LabeledElection,
 } from '../../../src/operator/controllers/leader-labels/leader-label-controller.ts';
-import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import type { ObservedPod } from '../../../src/protocol/observed-pod.ts';
 import { forAll } from '../fuzz/budget.ts';
 import { known, pod as podOf } from './operator-fixtures.ts';
 

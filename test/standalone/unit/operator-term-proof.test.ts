@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts';
-import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
+import type { ObservedPod } from '../../../src/protocol/observed-pod.ts';
 import { PodStore } from '../../../src/operator/cache/pod-store.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
 import { isReclaimable } from '../../../src/operator/controllers/terms/reclaim-policy.ts';

@@ -4,7 +4,7 @@ import { Leasehold } from '../../../src/client/leasehold.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/requests.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { DELETION_COST, LEADER_LABEL } from '../../../src/operator/cache/observed-pod.ts';
+import { DELETION_COST, LEADER_LABEL } from '../../../src/protocol/observed-pod.ts';
 import { Manager, type ManagerOptions } from '../../../src/operator/manager.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { ApiHandler } from '../../../src/testing/api-server/handler.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { observedPod } from '../../../src/operator/cache/observed-pod.ts';
-import { mayRunIn } from '../../../src/operator/proofs/death.ts';
+import { observedPod } from '../../../src/protocol/observed-pod.ts';
+import { mayRunIn } from '../../../src/protocol/death-proof.ts';
 import { leaseOnNode } from '../../../src/operator/proofs/node-shutdown.ts';
 import { newSessionLease } from '../../../src/protocol/session-lease.ts';
 import { must } from '../virtual/world/helpers.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findHolder, releaseHolder } from '../../../src/admin/repair/release-by-force.ts';
-import { revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
+import { revoke, settleLocks } from '../../../src/session/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { TTL, must, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';

@@ -6,7 +6,7 @@ import {
   notifyHolder,
   type Holder,
 } from '../../../src/admin/repair/release-by-force.ts';
-import { revoke } from '../../../src/admin/repair/revoke.ts';
+import { revoke } from '../../../src/session/revoke.ts';
 import { failure } from '../unit/diagnostics.ts';
 import { TTL, guardDenial, must, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, adminTools } from './world/tools.ts';

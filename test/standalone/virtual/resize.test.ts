@@ -7,7 +7,7 @@ import {
   type SemaphoreSnapshot,
 } from '../../../src/primitives/lock/resize.ts';
 import type { Held } from '../../../src/primitives/hold/held.ts';
-import { revoke } from '../../../src/admin/repair/revoke.ts';
+import { revoke } from '../../../src/session/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { failure } from '../unit/diagnostics.ts';
 import { guardDenial, must, on, rejection } from './world/helpers.ts';

@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ROLE_LABEL, VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
-import {
-  deleteRevokedSession,
-  locksOf,
-  revoke,
-  settleLocks,
-} from '../../../src/admin/repair/revoke.ts';
+import { deleteRevokedSession, locksOf, revoke, settleLocks } from '../../../src/session/revoke.ts';
 import { observeSession } from '../../../src/session/liveness/session-state.ts';
 import { failure } from '../unit/diagnostics.ts';
 import { TTL, guardDenial, on, rejection, sessionOf } from './world/helpers.ts';

@@ -1,4 +1,4 @@
-import { belongsTo } from '../../../admin/repair/revoke.ts';
+import { belongsTo } from '../../../session/revoke.ts';
 import { unlessNotFound } from '../../../kube/status-error.ts';
 import { recordIn } from '../../../protocol/record.ts';
 import { sessionKey, type SessionRef } from '../../cache/lock-store.ts';

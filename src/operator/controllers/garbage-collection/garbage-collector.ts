@@ -1,4 +1,4 @@
-import { deleteRevokedSession, revoke } from '../../../admin/repair/revoke.ts';
+import { deleteRevokedSession, revoke } from '../../../session/revoke.ts';
 import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
 import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { isPodSession } from '../../../protocol/pod-lock/entry.ts';
@@ -17,7 +17,7 @@ import { sessionKey, type SessionRef } from '../../cache/lock-store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
 import type { SessionController, Suspect } from '../sessions/session-controller.ts';
-import { endOfSession, mayRunIn } from '../../proofs/death.ts';
+import { endOfSession, mayRunIn } from '../../../protocol/death-proof.ts';
 import { EndedReservations } from './ended-reservations.ts';
 import { MissingSessions } from './missing-sessions.ts';
 import { Orphans } from './orphans.ts';

@@ -10,7 +10,7 @@ import {
   LEADER_LABEL,
   observedPod,
   type ObservedPod,
-} from '../../cache/observed-pod.ts';
+} from '../../../protocol/observed-pod.ts';
 import { bodyOf, type Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
 import { candidatesOf, type KnownPods } from '../../proofs/holder-identity.ts';

@@ -1,7 +1,7 @@
 import { collect, type Listable } from '../../../kube/informer/collection.ts';
 import type { Outcome } from '../../../kube/outcome.ts';
 import type { Requests } from '../../../kube/transport/requests.ts';
-import { LEADER_LABEL } from '../../cache/observed-pod.ts';
+import { LEADER_LABEL } from '../../../protocol/observed-pod.ts';
 
 interface Service extends Listable {
   readonly metadata: { readonly name: string; readonly resourceVersion?: string };

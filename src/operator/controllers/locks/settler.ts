@@ -1,4 +1,4 @@
-import { settleLock } from '../../../admin/repair/revoke.ts';
+import { settleLock } from '../../../session/revoke.ts';
 import { unlessNotFound } from '../../../kube/status-error.ts';
 import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
@@ -13,7 +13,7 @@ import {
 import { keyOfName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import { lockRef } from '../../events/report.ts';
-import type { Proof } from '../../proofs/death.ts';
+import type { Proof } from '../../../protocol/death-proof.ts';
 import type { NodeShutdown } from '../../proofs/node-shutdown.ts';
 
 /**

@@ -1,11 +1,11 @@
-import { revokeIf } from '../../../admin/repair/revoke.ts';
+import { revokeIf } from '../../../session/revoke.ts';
 import { compareAndSwap } from '../../../kube/lease/compare-and-swap.ts';
 import { readNode } from '../../../kube/nodes.ts';
 import { released } from '../../../protocol/election-lease.ts';
 import { microTime, POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { heartbeat, isSession } from '../../../protocol/session-lease.ts';
 import { mapConcurrently } from '../../../util/map-concurrently.ts';
-import type { ObservedPod } from '../../cache/observed-pod.ts';
+import type { ObservedPod } from '../../../protocol/observed-pod.ts';
 import { failFastContext, listLeases, type Context } from '../../context.ts';
 import { leaseOnNode, type LeaseOnNode, type NodeShutdown } from '../../proofs/node-shutdown.ts';
 import { WorkQueue } from '../../work-queue.ts';

@@ -1,11 +1,11 @@
-import { revokeIf } from '../../../admin/repair/revoke.ts';
+import { revokeIf } from '../../../session/revoke.ts';
 import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import type { SessionRef } from '../../cache/lock-store.ts';
-import type { ObservedPod } from '../../cache/observed-pod.ts';
+import type { ObservedPod } from '../../../protocol/observed-pod.ts';
 import { failFastContext, listLeases, type Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
 import { doubtAbout } from '../../events/report.ts';
-import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
+import { exceptOneRenewal, verdictOn, type Proof } from '../../../protocol/death-proof.ts';
 import { WorkQueue } from '../../work-queue.ts';
 import { endRunsOf } from './lost-runs.ts';
 import { RevocationQueue } from './revocation-queue.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { DELETION_COST, LEADER_LABEL } from '../../../../src/operator/cache/observed-pod.ts';
+import { DELETION_COST, LEADER_LABEL } from '../../../../src/protocol/observed-pod.ts';
 import {
   FENCE_ANNOTATION,
   LOCK_GATE,

@@ -8,7 +8,7 @@ import {
   notifyHolder,
 } from '../../../../src/admin/repair/release-by-force.ts';
 import { requestResignation, findLeader } from '../../../../src/admin/repair/resign.ts';
-import { revoke, settleLocks } from '../../../../src/admin/repair/revoke.ts';
+import { revoke, settleLocks } from '../../../../src/session/revoke.ts';
 import { readSession } from '../../../../src/session/liveness/session-state.ts';
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';

@@ -1,5 +1,5 @@
 import { findHolder, releaseHolder } from '../../../../src/admin/repair/release-by-force.ts';
-import { deleteRevokedSession, revoke, settleLocks } from '../../../../src/admin/repair/revoke.ts';
+import { deleteRevokedSession, revoke, settleLocks } from '../../../../src/session/revoke.ts';
 import type { RemedyStep } from '../../../../src/diagnosis/problem.ts';
 import { writeReleaseRequests } from '../../../../src/primitives/lock/release-request.ts';
 import { findSemaphore, resize } from '../../../../src/primitives/lock/resize.ts';

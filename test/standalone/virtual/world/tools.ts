@@ -1,6 +1,6 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
-import type { ListLeases } from '../../../../src/admin/repair/revoke.ts';
+import type { ListLeases } from '../../../../src/session/revoke.ts';
 import {
   readSession,
   type PresentSession,

@@ -128,7 +128,7 @@ export const death: Rules = {
   'revocation-ignores-lock-delay': {
     rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
     without: 'A person who revokes a session frees its locks before their lock-delay is over.',
-    file: 'src/admin/repair/revoke.ts',
+    file: 'src/session/revoke.ts',
     find: 'lockDelayOf(entry) > 0',
     replace: 'lockDelayOf(entry) > 0 && entry.session !== revoked?.name',
     shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },

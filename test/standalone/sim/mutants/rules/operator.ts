@@ -5,7 +5,7 @@ export const operator: Rules = {
     rule: "the kubelet reports the end of the session's container / All conditions",
     without:
       'A kubelet reports the termination of a container that it has lost track of, while the process still runs.',
-    file: 'src/operator/cache/observed-pod.ts',
+    file: 'src/protocol/observed-pod.ts',
     find: '|| !isObservedExit(terminated)',
     replace: '',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -13,7 +13,7 @@ export const operator: Rules = {
   'operator-takes-any-container': {
     rule: "the kubelet reports the end of the session's container",
     without: 'The end of a sidecar revokes the session of a living process.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'start >= latest.finishedAt) return undefined;',
     replace: 'start >= latest.finishedAt) continue;',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -21,7 +21,7 @@ export const operator: Rules = {
   'operator-takes-any-pod': {
     rule: "the kubelet reports the end of the session's container",
     without: "The end of one Pod's container revokes the session of another Pod.",
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: '|| owners[0].uid !== pod.uid',
     replace: '',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -29,7 +29,7 @@ export const operator: Rules = {
   'operator-ignores-when': {
     rule: 'the session must have begun between the reported start and end',
     without: "The end of a container's last run revokes the session of the present one.",
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'startedAt <= start && start < finishedAt',
     replace: 'startedAt <= start || start < finishedAt',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -38,7 +38,7 @@ export const operator: Rules = {
     rule: 'by the clocks of node and API server',
     without:
       "The node's clock was set back, so the living session seems to have begun before the last container ended.",
-    file: 'src/operator/cache/observed-pod.ts',
+    file: 'src/protocol/observed-pod.ts',
     find: 'earlier.some(({ finishedAt }) => finishedAt > began)',
     replace: 'false',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -47,7 +47,7 @@ export const operator: Rules = {
     rule: 'by the clocks of node and API server',
     without:
       "The node's clock was set back, so a process that began after the end seems to have begun before it.",
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'written <= stored + MAX_AHEAD_MS && written >= stored - latency',
     replace: 'written <= stored + MAX_AHEAD_MS * 1e9 && written >= stored - latency * 1e9',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -55,7 +55,7 @@ export const operator: Rules = {
   'operator-forgets-renewals': {
     rule: 'and must not have been renewed since',
     without: 'A process renews after the reported end, so it lives, and loses its locks.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'renewTime >= last + RESOLUTION_MS',
     replace: 'false',
     also: [{ find: 'finishedAt < latest', replace: 'false' }],
@@ -65,7 +65,7 @@ export const operator: Rules = {
     rule: 'If the operator missed the report of the termination, the session must also have gone without a renewal for 1.3 renewal intervals',
     without:
       'The operator sees an old termination late, and gives a live process no time to renew.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'left < 0',
     replace: 'left < Infinity',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -73,7 +73,7 @@ export const operator: Rules = {
   'exit-255-proves-death': {
     rule: 'The same wait applies after exit code 255',
     without: 'A shim dies, and the operator frees the locks of a process that still runs.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: '!evidence.mayHaveSurvived &&',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
@@ -81,7 +81,7 @@ export const operator: Rules = {
   'exit-255-of-the-last-run-only': {
     rule: 'in the current or previous run',
     without: 'A process survives its shim, and loses its locks when its replacement exits.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'return terminations.some(',
     replace: 'return terminations.slice(0, 1).some(',
     shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
@@ -89,7 +89,7 @@ export const operator: Rules = {
   'exit-255-of-the-last-container-only': {
     rule: 'of any container in which the process may run',
     without: 'A leader survives its shim, and loses its term when a proxy exits.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: ', mayHaveSurvived: mainContainers.some(mayHaveSurvivor)',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
@@ -98,7 +98,7 @@ export const operator: Rules = {
     rule: 'No container of that Pod may report exit code 255',
     without:
       'A program survives its shim, and still relies on the last response of its dead sidecar.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'if (containers.some(mayHaveSurvivor)) return undefined;',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
@@ -210,7 +210,7 @@ export const operator: Rules = {
   'sidecar-ends-before-its-programs': {
     rule: 'one status must show all containers of the Pod as terminated',
     without: 'The operator frees the locks of a dead sidecar while its program still works.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'containers.some(({ mayRun }) => mayRun)',
     replace: 'containers.some(({ terminations }) => terminations.length === 0)',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -218,7 +218,7 @@ export const operator: Rules = {
   'sidecar-serves-only-its-pod': {
     rule: 'the Pod must have several containers and its own network',
     without: 'A program outside the Pod still relies on the dead sidecar.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'hostname === undefined || lasting.length < 2',
     replace: 'false',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -266,7 +266,7 @@ export const operator: Rules = {
   'unknown-container-ends-with-the-pod': {
     rule: 'Neither 5 nor 6 applies to `?`',
     without: 'A process outside the Pod loses its locks when the Pod ends.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: 'if (container !== undefined)',
     replace: "if (container !== undefined && container !== '?')",
     shownBy: { test: 'test/standalone/virtual/wrong-container.test.ts' },
@@ -306,7 +306,7 @@ export const operator: Rules = {
   'init-container-accompanies-a-sidecar': {
     rule: 'Init containers and ephemeral containers do not count',
     without: 'A program outside the Pod still relies on the dead sidecar.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: '!isInit && !isEphemeral',
     replace: '!isEphemeral',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -314,7 +314,7 @@ export const operator: Rules = {
   'debug-container-accompanies-a-sidecar': {
     rule: 'Init containers and ephemeral containers do not count',
     without: 'A program outside the Pod still relies on the dead sidecar.',
-    file: 'src/operator/proofs/death.ts',
+    file: 'src/protocol/death-proof.ts',
     find: '!isInit && !isEphemeral',
     replace: '!isInit',
     shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
@@ -348,7 +348,7 @@ export const operator: Rules = {
     rule: "the session's Pod is terminating",
     without:
       'A Pod that tolerates the taint restarts with its node, and its new session is revoked.',
-    file: 'src/operator/cache/observed-pod.ts',
+    file: 'src/protocol/observed-pod.ts',
     find: "isTerminating ? 'stranded' : 'unreachable'",
     replace: "'stranded'",
     shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },

@@ -25,7 +25,7 @@ export const repair: Rules = {
     rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
     without:
       'A person sees a dead session, which then renews. It is revoked while its owner holds locks.',
-    file: 'src/admin/repair/revoke.ts',
+    file: 'src/session/revoke.ts',
     find: 'alive || heartbeat(lease, uid) === shown',
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },

@@ -13,7 +13,7 @@ export const supervisor: Rules = {
     rule: "settles these locks with the child's entries as dead, by compare-and-swap",
     without:
       'A cache still shows the dead process as the holder, and the supervisor undoes later grants.',
-    file: 'src/admin/repair/revoke.ts',
+    file: 'src/session/revoke.ts',
     find: 'write: async () => (await writeRecord(casContext, record, settlement, fieldManager)).outcome,',
     replace: `
       write: async () => {

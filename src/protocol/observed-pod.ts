@@ -1,8 +1,8 @@
-import { hasEnded, isObservedExit } from '../../protocol/container-state.ts';
-import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
-import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
-import { podHealth, seemsOnLostNode } from '../../protocol/pod-lock/pod-health.ts';
-import { defaultHostname } from '../../protocol/pod-hostname.ts';
+import { hasEnded, isObservedExit } from './container-state.ts';
+import { CONTAINER_ANNOTATION } from './lease.ts';
+import { list, objectAt, parseTime, text, type Json } from '../util/lenient-json.ts';
+import { podHealth, seemsOnLostNode } from './pod-lock/pod-health.ts';
+import { defaultHostname } from './pod-hostname.ts';
 
 /** The label that the operator sets on a leader's Pod. Its value names the election. */
 export const LEADER_LABEL = 'leasehold.dev/leader';

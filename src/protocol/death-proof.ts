@@ -1,12 +1,7 @@
-import { ANY_CONTAINER, CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import {
-  heartbeat,
-  isSessionRevoked,
-  isSession,
-  renewedAtServer,
-} from '../../protocol/session-lease.ts';
-import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
-import { timeToRenew } from '../../protocol/renewal-timing.ts';
+import { ANY_CONTAINER, CONTAINER_ANNOTATION, type Lease } from './lease.ts';
+import { heartbeat, isSessionRevoked, isSession, renewedAtServer } from './session-lease.ts';
+import type { ObservedContainer, ObservedPod, Termination } from './observed-pod.ts';
+import { timeToRenew } from './renewal-timing.ts';
 
 /** The termination of a container, as the kubelet reports it. */
 export interface ContainerEnd {

@@ -1,18 +1,18 @@
-import type { Entry } from '../../protocol/entry.ts';
-import { microTime, type Lease } from '../../protocol/lease.ts';
-import { lockDelayOf } from '../../protocol/lock-delay.ts';
-import { parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
-import { asRevoked, heartbeat } from '../../protocol/session-lease.ts';
-import { settle } from '../../protocol/settle.ts';
-import { REVOKER } from '../../kube/lease/lease-api.ts';
-import { writeRecord } from '../../kube/lease/write-record.ts';
-import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { microTime, type Lease } from '../protocol/lease.ts';
+import { lockDelayOf } from '../protocol/lock-delay.ts';
+import { parseRecord, type LockRecord, recordIn } from '../protocol/record.ts';
+import { asRevoked, heartbeat } from '../protocol/session-lease.ts';
+import { settle } from '../protocol/settle.ts';
+import { REVOKER } from '../kube/lease/lease-api.ts';
+import { writeRecord } from '../kube/lease/write-record.ts';
+import { compareAndSwap, type CasContext } from '../kube/lease/compare-and-swap.ts';
 import {
   isAbandoned,
   isKnownDead,
   sessionState,
   type PresentSession,
-} from '../../session/liveness/session-state.ts';
+} from './liveness/session-state.ts';
 
 export type ListLeases = () => Promise<readonly Lease[]>;
 
