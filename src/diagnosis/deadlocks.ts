@@ -1,6 +1,7 @@
 import { listed } from '../util/text.ts';
+import { processName } from './holder/name.ts';
 import type { Problem } from './problem.ts';
-import { processName, stopProcess, type ProcessRef } from './remedies.ts';
+import { stopProcess, type ProcessRef } from './remedies.ts';
 
 /**
  * A deadlock with the certainty `possible` is reported only after this many TTLs, because it may be a false alarm. For

@@ -1,17 +1,9 @@
 import type { Reservation } from '../protocol/reservation.ts';
+import type { ProcessHolder } from './holder/holder.ts';
+import { processName } from './holder/name.ts';
 import type { Command, RemedyStep } from './problem.ts';
 
-export interface ProcessRef {
-  readonly session: string;
-  readonly process: string | null;
-  readonly pod: string | null;
-  /** Set if the session is that of a reservation, and so has no process. */
-  readonly reservation?: Reservation | undefined;
-}
-
-export function processName({ pod, process, session }: ProcessRef): string {
-  return pod ?? process ?? session;
-}
+export type ProcessRef = Omit<ProcessHolder, 'kind'>;
 
 export function stopProcess(text: string, process: ProcessRef, namespace: string): RemedyStep {
   return process.pod === null

@@ -1,9 +1,10 @@
-import type { Liveness, ObservedEntry, ObservedLock } from '../diagnosis/locks/observed-lock.ts';
+import { holderOfEntry, type Holder } from '../diagnosis/holder/holder.ts';
+import { holderState } from '../diagnosis/holder/state.ts';
+import type { ObservedEntry, ObservedLock } from '../diagnosis/locks/observed-lock.ts';
 import { REACTION_MS } from '../diagnosis/locks/stall.ts';
 import type { Entry } from '../protocol/entry.ts';
 import type { LockFacts, SessionFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
-import type { EntryView } from './views.ts';
 
 /**
  * Joins a lock with its sessions, as input for the diagnosis.
@@ -15,20 +16,20 @@ export function observeLock(
   facts: LockFacts,
   restarted?: ReadonlySet<string>,
 ): ObservedLock {
-  const { namespace, holders, queue, served, unreadableHolders } = facts;
+  const { namespace, holders, queue, served } = facts;
   const observe = (entry: Entry): ObservedEntry => {
     const view = snapshot.entry(namespace, entry, undefined);
-    return {
-      ...entry,
-      process: view.process,
-      pod: view.pod,
-      reservation: view.reservation,
-      liveness: livenessOf(view, restarted),
-      renewedAt: snapshot.sessionOf(namespace, entry)?.renewedAt,
-      sessionTtl: view.ttlSeconds,
+    const { process, pod, reservation, ttlSeconds: sessionTtl } = view;
+    const holder = holderOfEntry(entry, { process, pod, reservation });
+    const session = snapshot.sessionOf(namespace, entry);
+    const evidence = session && {
+      ...snapshot.evidence(session, sessionTtl),
+      isAbandoned: view.void,
+      hasRestarted: restarted?.has(session.lease) ?? false,
     };
+    const state = holderState(holder, evidence);
+    return { ...entry, holder, state, renewedAt: session?.renewedAt, sessionTtl };
   };
-  const probable = unreadableHolders.length > 0 ? snapshot.lock(facts).probableHolders : [];
   const changes = [facts.grantedAt, queue[0]?.since, ...holders.map(({ since }) => since)].filter(
     (time) => time !== undefined,
   );
@@ -41,20 +42,17 @@ export function observeLock(
       ? served.waiting - queue.length
       : snapshot.podLocks.beyondQueue(facts).length,
     pods: snapshot.podLocks.stateOf(facts),
-    probableHolder: probable.find(
-      ({ attempt, sessionState }) => attempt === unreadableHolders[0] && sessionState === 'live',
-    ),
+    probableHolder: probableHolder(snapshot, facts),
     movedAt: changes.length === 0 ? undefined : Math.max(...changes),
   };
 }
 
-function livenessOf(entry: EntryView, restarted: ReadonlySet<string> | undefined): Liveness {
-  const { session, sessionState, podLock, silentSeconds } = entry;
-  if (entry.void) return 'abandoned';
-  if (sessionState === 'blank') return 'revoked';
-  // A Pod that holds a lock by its label keeps it across restarts of its containers.
-  if (sessionState !== 'missing' && !podLock && restarted?.has(session)) return 'restarted';
-  return silentSeconds === null ? sessionState : 'silent';
+function probableHolder(snapshot: Snapshot, facts: LockFacts): Holder | undefined {
+  const [attempt] = facts.unreadableHolders;
+  if (attempt === undefined) return undefined;
+  const probable = snapshot.lock(facts).probableHolders.find((one) => one.attempt === attempt);
+  const session = probable && snapshot.sessionNamed(facts.namespace, probable.session);
+  return session && snapshot.isLive(session) ? snapshot.holderOf(session) : undefined;
 }
 
 /** Returns the sessions of holders that have kept a waiter waiting for a while. Their Pods are worth reading. */

@@ -1,3 +1,5 @@
+import { holderOfEntry, holderOfSession, type Holder } from '../diagnosis/holder/holder.ts';
+import { holderState, type HolderState, type SessionEvidence } from '../diagnosis/holder/state.ts';
 import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { isMember, metadataOf } from '../protocol/metadata.ts';
@@ -37,6 +39,17 @@ import type {
 
 /** Holder states, worst first. The state of a lock is the worst state among its holders. */
 const WORST_FIRST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
+
+/** The JSON has separate fields for a missed renewal and an abandoned attempt, and none for a restart. */
+const SESSION_STATES: Readonly<Record<HolderState, SessionState>> = {
+  live: 'live',
+  silent: 'live',
+  restarted: 'live',
+  abandoned: 'live',
+  overdue: 'overdue',
+  revoked: 'blank',
+  missing: 'missing',
+};
 
 interface SessionLocks {
   /** The names of the locks that the session holds. */
@@ -141,7 +154,7 @@ export class Snapshot {
   }
 
   isLive(session: SessionFacts): boolean {
-    return this.#stateOf(session, session.ttlSeconds) === 'live';
+    return this.#stateOf(session) === 'live';
   }
 
   /** Finds a lock by the name that applications use. */
@@ -194,8 +207,8 @@ export class Snapshot {
     const all = [...this.#sessions.values()].filter((one) => one.namespace === namespace);
     const session = sessionOfAttempt(attempt, all);
     if (!session) return [];
-    const { lease, process = null, pod = null, ttlSeconds } = session;
-    const sessionState = this.#stateOf(session, ttlSeconds);
+    const { lease, process = null, pod = null } = session;
+    const sessionState = this.#stateOf(session);
     return [{ attempt, session: lease, sessionState, process, pod, ...reservationField(session) }];
   }
 
@@ -210,17 +223,17 @@ export class Snapshot {
     const session = this.sessionOf(namespace, entry);
     const ttl = Math.max(entry.ttl, session?.ttlSeconds ?? 0);
     const podLock = this.podLocks.entryView(entry);
+    const holder = holderOfEntry(entry, { reservation: session?.reservation });
     const isRenewed = session?.process !== undefined && !podLock;
-    // A Pod keeps its entry even if its session is missing.
-    const withoutSession = podLock ? 'live' : 'missing';
+    const state = holderState(holder, session && this.evidence(session, ttl));
     return {
       attempt: entry.id,
       session: entry.session,
-      sessionState: session ? this.#stateOf(session, ttl) : withoutSession,
+      sessionState: SESSION_STATES[state],
       sessionRemainingSeconds: isRenewed ? this.#remainingSeconds(session, ttl) : null,
       sessionAgeSeconds: this.age(session?.startedAt),
       ttlSeconds: ttl,
-      silentSeconds: isRenewed ? this.#silentSeconds(session, ttl) : null,
+      silentSeconds: state === 'silent' ? this.age(session?.renewedAt) : null,
       process: podLock?.name ?? session?.process ?? null,
       pod: podLock?.namespace === namespace ? podLock.name : (session?.pod ?? null),
       podLock,
@@ -293,7 +306,7 @@ export class Snapshot {
     return {
       kind: 'Session',
       ...namesOf(facts),
-      state: this.#stateOf(facts, ttlSeconds),
+      state: this.#stateOf(facts),
       process: process ?? null,
       pod: pod ?? null,
       podLock,
@@ -346,11 +359,25 @@ export class Snapshot {
     };
   }
 
-  #stateOf(session: SessionFacts, ttl: number): Exclude<SessionState, 'missing'> {
-    if (session.process === undefined) return 'blank';
-    if (session.lockingPod !== undefined) return 'live';
-    const left = this.#remainingSeconds(session, ttl);
-    return left === null || left < 0 ? 'overdue' : 'live';
+  /** The input for `holderState`. The age has a resolution of one second, like the API server's timestamps. */
+  evidence(session: SessionFacts, ttlSeconds: number): SessionEvidence {
+    return {
+      isRevoked: session.process === undefined,
+      renewedAgoMs: (this.age(session.renewedAt) ?? Infinity) * 1_000,
+      silentAfterMs: session.silentAfterMs,
+      ttlMs: ttlSeconds * 1_000,
+    };
+  }
+
+  holderOf(session: SessionFacts): Holder {
+    const { namespace, lease, process, pod, lockingPod, reservation } = session;
+    const podLock = lockingPod !== undefined;
+    return holderOfSession({ namespace, lease, process, pod, podLock, reservation });
+  }
+
+  #stateOf(session: SessionFacts): SessionView['state'] {
+    const state = holderState(this.holderOf(session), this.evidence(session, session.ttlSeconds));
+    return SESSION_STATES[state] as SessionView['state'];
   }
 
   /**
@@ -360,12 +387,6 @@ export class Snapshot {
   #remainingSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age === null ? null : ttl - age;
-  }
-
-  /** Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. */
-  #silentSeconds(session: SessionFacts, ttl: number): number | null {
-    const age = this.age(session.renewedAt);
-    return age !== null && age * 1_000 > session.silentAfterMs && age <= ttl ? age : null;
   }
 
   /** The whole seconds that have passed between `since` and the snapshot. */

@@ -2,7 +2,7 @@ import type { Cluster } from '../../kube/cluster.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
-import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { findNamed, isNamed } from '../../inspect/find.ts';
@@ -14,17 +14,18 @@ import { eventsOf } from '../../inspect/surroundings.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import { writeReleaseRequests } from '../../primitives/lock/release-request.ts';
+import type { SessionState } from '../../session/liveness/session-state.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
 import { podsNotListed } from '../output/pod-lines.ts';
 import {
   findHolder,
   holderIds,
-  isSilent,
   releaseHolder,
   notifyHolder,
-  type Holder,
+  type FoundHolder,
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
+import { entryHolder, isSilent } from '../repair/session-holder.ts';
 import {
   nameHint,
   suggestOtherLocations,
@@ -35,13 +36,7 @@ import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import {
-  remainingValidityMs,
-  partyText,
-  reservationIn,
-  reservationWarning,
-  seconds,
-} from './session-text.ts';
+import { remainingValidityMs, partyText, reservationWarning, seconds } from './session-text.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import type { LockBackend, EvictableHolder } from './with-locks.ts';
 
@@ -173,24 +168,33 @@ function summary(facts: readonly Facts[]): string {
 }
 
 /** Explains what happens if the lock is taken from this holder. */
-function stealWarning({ entry, session }: Holder, namespace: string): string {
-  const pod = entry && podOfEntry(entry);
-  if (pod && session?.state !== 'blank') return podStealWarning(pod, namespace);
-  const reservation = reservationIn(session);
-  if (reservation) return reservationWarning(reservation, namespace);
+function stealWarning({ entry, session }: FoundHolder, namespace: string): string {
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? `, after the lock-delay of ${seconds(delay)}` : '';
     return `The holder's session was revoked. Without a forced release, the next waiter frees the lock automatically${when}.`;
   }
-  if (!entry || session?.state !== 'present') {
+  const holder = entry && entryHolder(entry, session);
+  switch (holder?.kind) {
+    case undefined:
+    case 'process':
+      return processStealWarning(session, namespace);
+    case 'pod':
+      return podStealWarning(holder.pod, namespace);
+    case 'reservation':
+      return reservationWarning(holder, namespace);
+  }
+}
+
+function processStealWarning(session: SessionState | undefined, namespace: string): string {
+  if (session?.state !== 'present') {
     return 'It is unknown whether the holder is still running. If so, it runs concurrently with the next holder, and only the fencing token protects the data that they write.';
   }
   if (!isSilent(session)) {
     return `WARNING: this steals the lock. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
   const left = remainingValidityMs(session);
-  const all = `To free all locks of that process instead of only this one: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
+  const all = `To free all locks of that process instead of only this one: ${cmd`leasehold revoke ${session.lease.metadata.name} -n ${namespace}`}`;
   return left === 0
     ? `The holder's process is dead, paused or partitioned, and its locks have expired. A forced release is optional, because the next waiter frees the lock automatically. ${all}`
     : `The holder's process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
@@ -203,7 +207,7 @@ function podStealWarning(pod: EntryPod, namespace: string): string {
 async function take(
   casContext: CasContext,
   name: string,
-  holder: Holder,
+  holder: FoundHolder,
 ): ReturnType<EvictableHolder['take']> {
   const { id, entry, session } = holder;
   const released = await releaseHolder(casContext, holder);

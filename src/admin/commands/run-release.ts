@@ -7,8 +7,9 @@ import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
+import { entryHolder } from '../repair/session-holder.ts';
 import { repair, type RepairRun } from './repair-run.ts';
-import { partyName, partyText, reservationIn, sessionResult, sessionText } from './session-text.ts';
+import { partyName, partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 import { emptyQueueText } from '../output/pod-lines.ts';
 import { remedyText } from '../../diagnosis/problem.ts';
@@ -104,14 +105,16 @@ async function requestRelease(
 /** Prints the remedy for each reservation among the holders, and returns the others. */
 async function withoutReservations(run: RepairRun, holders: readonly Entry[]): Promise<Entry[]> {
   const others: Entry[] = [];
-  for (const holder of holders) {
-    const reservation =
-      statedOwner(holder) !== undefined &&
-      reservationIn(await readSession(run.casContext, holder.session, holder.sessionUid));
-    if (reservation) {
-      const remedy = remedyText([endReservation(reservation, run.namespace)], commandText);
+  for (const entry of holders) {
+    const session =
+      statedOwner(entry) === undefined
+        ? undefined
+        : await readSession(run.casContext, entry.session, entry.sessionUid);
+    const holder = entryHolder(entry, session);
+    if (holder.kind === 'reservation') {
+      const remedy = remedyText([endReservation(holder, run.namespace)], commandText);
       run.printError(`a reservation has no program that could receive the request; ${remedy}`);
-    } else others.push(holder);
+    } else others.push(entry);
   }
   return others;
 }

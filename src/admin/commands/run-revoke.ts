@@ -1,9 +1,9 @@
+import { runsClient } from '../../diagnosis/holder/holder.ts';
 import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
-import { isPodSession, podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
+import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
-import { isSilent } from '../repair/release-by-force.ts';
 import {
   deleteRevokedSession,
   locksOf,
@@ -19,12 +19,12 @@ import {
 } from '../../session/liveness/session-state.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
+import { isSilent, sessionHolder } from '../repair/session-holder.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 import {
   partyName,
   remainingValidityMs,
-  reservationIn,
   reservationWarning,
   seconds,
   sessionResult,
@@ -64,8 +64,7 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
       return run.notFound(why, 'session', ['revoke', name]);
     }
     if (first.state === 'foreign') return rejectNonSession(run, name);
-    const mayRenew =
-      first.state === 'present' && !isPodSession(first.lease) && !reservationIn(first);
+    const mayRenew = first.state === 'present' && runsClient(sessionHolder(first));
     const found = await inspectSession(run, first, mayRenew && !flags.now);
     if (found) return confirmAndRevoke(run, found);
     run.printError(`session ${name} ended meanwhile; nothing was changed`);
@@ -187,17 +186,25 @@ function show(run: RepairRun, shown: InspectedSession): void {
 }
 
 function warning(shown: InspectedSession): string {
-  const { session, isAlive, isObserved } = shown;
+  const { session } = shown;
   if (session.state === 'blank') {
     return 'The session is already revoked. This frees its remaining locks.';
   }
-  if (isPodSession(session.lease)) return podWarning(shown, session.lease.metadata.namespace ?? '');
-  const reservation = reservationIn(session);
-  if (reservation) {
-    return shown.holds.length === 0
-      ? 'The reservation of this session no longer holds its lock.'
-      : reservationWarning(reservation, session.lease.metadata.namespace ?? '');
+  const { namespace = '' } = session.lease.metadata;
+  const holder = sessionHolder(session);
+  switch (holder.kind) {
+    case 'process':
+      return processWarning(shown);
+    case 'pod':
+      return podWarning(shown, namespace);
+    case 'reservation':
+      return shown.holds.length === 0
+        ? 'The reservation of this session no longer holds its lock.'
+        : reservationWarning(holder, namespace);
   }
+}
+
+function processWarning({ session, isAlive, isObserved }: InspectedSession): string {
   if (isAlive) {
     const lives = isObserved
       ? 'the process of this session is alive. It'

@@ -1,12 +1,14 @@
+import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
-import { isPodSession, podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import { reservationOf, reservedByText, type Reservation } from '../../protocol/reservation.ts';
-import { isSilent } from '../repair/release-by-force.ts';
-import type { SessionState } from '../../session/liveness/session-state.ts';
+import { reservedByText, type Reservation } from '../../protocol/reservation.ts';
+import type { PresentSession, SessionState } from '../../session/liveness/session-state.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { unreserveCommand } from '../../diagnosis/remedies.ts';
+import { isSilent, sessionHolder, stateOf } from '../repair/session-holder.ts';
 
 /** The API server's timestamps have a resolution of one second. */
 const RESOLUTION_MS = 1_000;
@@ -26,21 +28,23 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
       return 'unknown: the Lease with this name is not a session';
     case 'blank':
       return 'revoked: all processes treat it as dead';
-    case 'present': {
-      if (isPodSession(session.lease)) return 'belongs to a Pod lock, and does not expire';
-      if (reservationIn(session)) return 'a reservation, which does not expire';
-      if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
-      const ago = seconds(session.renewedAgo);
-      if (!(silent ?? isSilent(session))) {
-        return `renewed ${ago} ago (ttl ${seconds(session.ttl)})`;
-      }
-      return `not renewed for ${ago} (ttl ${seconds(session.ttl)})`;
-    }
+    case 'present':
+      return presentText(session, silent ?? isSilent(session));
   }
 }
 
-export function reservationIn(session: SessionState | undefined): Reservation | undefined {
-  return session?.state === 'present' ? reservationOf(session.lease) : undefined;
+function presentText(session: PresentSession, isLate: boolean): string {
+  switch (sessionHolder(session).kind) {
+    case 'process': {
+      if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
+      const [ago, ttl] = [seconds(session.renewedAgo), seconds(session.ttl)];
+      return isLate ? `not renewed for ${ago} (ttl ${ttl})` : `renewed ${ago} ago (ttl ${ttl})`;
+    }
+    case 'pod':
+      return 'belongs to a Pod lock, and does not expire';
+    case 'reservation':
+      return 'a reservation, which does not expire';
+  }
 }
 
 /** The warning of a repair command that would end a reservation. */
@@ -51,7 +55,7 @@ export function reservationWarning(reservation: Reservation, namespace: string):
 export function sessionResult(session: SessionState | undefined): object | undefined {
   if (!session) return undefined;
   if (!('lease' in session)) return { state: session.state };
-  const isOverdue = session.renewedAgo !== undefined && session.renewedAgo > session.ttl;
+  const isOverdue = stateOf(session) === 'overdue';
   return {
     state: session.state === 'blank' ? 'blank' : isOverdue ? 'overdue' : 'live',
     name: session.lease.metadata.name,
@@ -71,8 +75,8 @@ type Party = Pick<Entry, 'session' | 'id'> & Partial<Pick<Entry, 'text'>>;
 
 /** The Pod or the session of a holder or waiter. */
 export function partyName({ session, text = '' }: Party): string {
-  const pod = podOfEntry({ version: FORMAT_VERSION, text });
-  return pod ? `Pod ${pod.name}` : session;
+  const entry = { session, version: FORMAT_VERSION, text };
+  return holderName(holderOfEntry(entry), 'message', podOfEntry(entry)?.namespace);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { runsClient } from '../../diagnosis/holder/holder.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import type { Problem } from '../../diagnosis/problem.ts';
@@ -27,7 +28,7 @@ export function checkLeases(snapshot: Snapshot): Finding[] {
   const sessions = facts
     .filter((fact) => fact.kind === 'session')
     .filter(({ lockingPod }) => lockingPod === undefined)
-    .filter(({ reservation, process }) => !reservation || process === undefined);
+    .filter((session) => session.process === undefined || runsClient(snapshot.holderOf(session)));
   const leases: NamespaceLeases = {
     at,
     locks,

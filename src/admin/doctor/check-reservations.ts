@@ -1,3 +1,4 @@
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { revokeSession } from '../../diagnosis/remedies.ts';
 import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
@@ -25,15 +26,16 @@ function reservations(lock: LockFacts, diagnosis: Diagnosis): Finding[] {
     .map((problem) =>
       findingOf('reservations', problem, snapshot.at, {
         lock: lock.name,
-        owner: problem.entry?.reservation?.owner,
+        owner: problem.entry && holderName(problem.entry.holder, 'table'),
         seconds: snapshot.age(problem.since),
       }),
     );
 }
 
 function leftOver(session: SessionFacts, snapshot: Snapshot): Finding[] {
-  const { reservation, process, lease, namespace } = session;
-  if (!reservation || process === undefined) return [];
+  const { process, lease, namespace } = session;
+  const reservation = snapshot.holderOf(session);
+  if (reservation.kind !== 'reservation' || process === undefined) return [];
   const isHolder = snapshot.session(session).holds.length > 0;
   if (isHolder || snapshot.lockNamed(namespace, reservation.lock)?.unreadableHolders.length)
     return [];

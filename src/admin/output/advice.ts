@@ -1,3 +1,4 @@
+import { holderOfSession } from '../../diagnosis/holder/holder.ts';
 import { causeText, type Problem } from '../../diagnosis/problem.ts';
 import { unreserveCommand } from '../../diagnosis/remedies.ts';
 import type { LockPodsView, View } from '../../inspect/views.ts';
@@ -43,8 +44,10 @@ function hints(view: View): Advice[] {
       'If the leader does not react, delete its Pod.',
     ];
   }
-  if (view.kind === 'Session' && view.reservation && view.holds.length > 0) {
-    const command = commandText(unreserveCommand(view.reservation, namespace));
+  if (view.kind === 'Session' && view.holds.length > 0) {
+    const holder = holderOfSession(view);
+    if (holder.kind !== 'reservation') return [];
+    const command = commandText(unreserveCommand(holder, namespace));
     return ['If its owner has finished, end the reservation:', { command }];
   }
   if (view.kind === 'LockServer' && view.state === 'serving') {

@@ -1,3 +1,4 @@
+import { holderOf, holderOfSession } from '../../diagnosis/holder/holder.ts';
 import type { Problem } from '../../diagnosis/problem.ts';
 import type { TermEnding } from '../../protocol/last-term.ts';
 import type { Reservation } from '../../protocol/reservation.ts';
@@ -5,6 +6,7 @@ import type {
   ElectionView,
   EntryView,
   EventView,
+  HolderView,
   LastTermView,
   LockServerView,
   LockView,
@@ -119,20 +121,12 @@ function* lockLines(
   for (const holder of view.holders) {
     const { lockDelaySeconds: delay, releaseRequested: reason } = holder;
     const why = reason ? `: ${printable(reason)}` : '';
-    const { podLock, reservation } = holder;
-    const owner: Field[] = podLock
-      ? podHolderFields(holder, podLock, view.namespace, context.nodes.get(holder.pod ?? ''))
-      : [
-          ['Holder', printable(holder.session)],
-          ...(reservation
-            ? reservationFields(reservation, '  ')
-            : [['  Process', processText(holder, context)] as const]),
-        ];
+    const { owner, session, metadata, fence } = holderFields(holder, view.namespace, context);
     yield '';
     yield* fieldLines([
       ...owner,
       ['  Held', sinceText(holder.heldSeconds, holder.since)],
-      ['  Session', podLock ? printable(holder.session) : sessionText(holder)],
+      ['  Session', session],
       ['  Attempt', attemptText(holder)],
       [
         '  Delay',
@@ -140,9 +134,9 @@ function* lockLines(
           ? `the lock stays taken for ${durationText(delay)} after this holder dies`
           : undefined,
       ],
-      ['  Metadata', reservation ? undefined : metadataText(holder)],
+      ['  Metadata', metadata],
       ['  Release', reason === null ? undefined : `requested${why}`],
-      ['  Fence', (reservation ?? holder).fencingToken ?? 'not stored in the Lease yet'],
+      ['  Fence', fence ?? 'not stored in the Lease yet'],
       ...notesOf(holder).map((note): Field => ['  Note', note]),
     ]);
   }
@@ -180,6 +174,37 @@ function* lockLines(
     for (const line of hangingLines('Problem'.padEnd(FIELD_WIDTH + 1), printable(message), width)) {
       yield paintStdout('yellow', line);
     }
+  }
+}
+
+/** The fields of a holder that depend on its kind. */
+interface HolderFields {
+  readonly owner: readonly Field[];
+  readonly session: string;
+  readonly metadata?: string | undefined;
+  readonly fence: string | null;
+}
+
+function holderFields(view: HolderView, namespace: string, context: DescribeContext): HolderFields {
+  const holder = holderOf(view);
+  const title: Field = ['Holder', printable(view.session)];
+  const stored = { metadata: metadataText(view), fence: view.fencingToken };
+  switch (holder.kind) {
+    case 'process': {
+      const owner = [title, ['  Process', processText(holder, context)] as const];
+      return { owner, session: sessionText(view), ...stored };
+    }
+    case 'pod': {
+      const owner = podHolderFields(view, holder.pod, namespace, context.nodes.get(view.pod ?? ''));
+      return { owner, session: printable(view.session), ...stored };
+    }
+    case 'reservation':
+      return {
+        owner: [title, ...reservationFields(holder, '  ')],
+        session:
+          view.sessionState === 'live' ? 'a reservation, which does not expire' : sessionText(view),
+        fence: holder.fencingToken,
+      };
   }
 }
 
@@ -328,16 +353,17 @@ function* candidateLines({ candidates, leader }: ElectionView): Generator<string
 }
 
 function sessionFields(view: SessionView, context: DescribeContext): Field[] {
-  const { voidAttempts, reservation } = view;
+  const { voidAttempts } = view;
+  const holder = holderOfSession(view);
   const common: Field[] = [
     ['Session', view.lease],
     ['Namespace', view.namespace],
     ['State', coloured(view.state)],
   ];
-  if (reservation && view.state === 'live') {
+  if (holder.kind === 'reservation' && view.state === 'live') {
     return [
       ...common,
-      ...reservationFields(reservation),
+      ...reservationFields(holder),
       ['Reserved', agoText(view.renewedAgoSeconds, view.renewed)],
     ];
   }
@@ -434,7 +460,6 @@ function sessionText(entry: EntryView): string {
   const old = formatIfSet(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
   switch (sessionState) {
     case 'live':
-      if (entry.reservation) return 'a reservation, which does not expire';
       return `live: ${leftText(entry)} of its ttl left${old}${entry.silentSeconds === null ? '' : ', has missed a renewal'}`;
     case 'overdue':
       return `${coloured('overdue')}: not renewed for ${leftText(entry).replace('-', '')} beyond its ttl${old}`;

@@ -1,3 +1,4 @@
+import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
@@ -224,7 +225,7 @@ function longestHold(holders: LockView['holders']): number | undefined {
 
 /** The remaining TTL of the holder that expires first. If only Pods hold the lock, says how long the first one does. */
 function remainingText({ holders }: LockView): string {
-  const expiring = holders.filter(({ reservation }) => !reservation);
+  const expiring = holders.filter((view) => runsClient(holderOf(view)));
   const spans = expiring.flatMap(({ sessionRemainingSeconds: left }) => left ?? []);
   if (spans.length > 0) return duration(Math.min(...spans));
   const pod = holders[0]?.podLock;

@@ -1,3 +1,4 @@
+import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
 import type { EntryView, LockPodsView, LockView, WaiterView } from '../../inspect/views.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { stateCell } from './listing.ts';
@@ -102,7 +103,7 @@ function waiterNotes(waiter: Waiter): string[] {
 export function notesOf(entry: EntryView): string[] {
   return [
     entry.void ? 'void: its process has abandoned this lock request' : '',
-    entry.challenged && !entry.reservation
+    entry.challenged && runsClient(holderOf(entry))
       ? 'challenged: a waiter asks whether this lock request is still active'
       : '',
     entry.formatVersion > 1

@@ -6,7 +6,6 @@ import type { Refused } from '../../kube/outcome.ts';
 import { guardReportsAlive } from '../../kube/principal.ts';
 import { isPodSession } from '../../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
-import { silentAfter } from '../../protocol/renewal-timing.ts';
 import {
   holderIdentityOf,
   settle,
@@ -17,7 +16,6 @@ import { REQUEST_FIELD_MANAGER, REVOKER } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { asRevoked, heartbeat } from '../../protocol/session-lease.ts';
-import { reservationOf } from '../../protocol/reservation.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import {
   isKnownDead,
@@ -25,9 +23,10 @@ import {
   type PresentSession,
   type SessionState,
 } from '../../session/liveness/session-state.ts';
+import { isSilent, sessionHolder } from './session-holder.ts';
 
 /** One holder of a lock, as it was shown to the user. */
-export interface Holder {
+export interface FoundHolder {
   readonly record: LockRecord;
   readonly id: string;
   /** The holder's parsed annotation. Undefined if it cannot be parsed. */
@@ -64,7 +63,7 @@ export async function findHolder(
   casContext: CasContext,
   lock: string,
   attempt?: string,
-): Promise<{ record: LockRecord | undefined; holder: Holder | undefined }> {
+): Promise<{ record: LockRecord | undefined; holder: FoundHolder | undefined }> {
   const read = unlessNotFound(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return { record: undefined, holder: undefined };
   const record = parseRecord(read.body);
@@ -96,7 +95,7 @@ export function holderIds(record: LockRecord): string[] {
  */
 export async function releaseHolder(
   casContext: CasContext,
-  holder: Holder,
+  holder: FoundHolder,
 ): Promise<ForcedRelease> {
   if (await hasRevived(casContext, holder)) return { kind: 'revived' };
   const { session } = holder;
@@ -155,32 +154,46 @@ function aliveError(denial: Refused, lock: string, session: Lease): LeaseholdErr
  *
  * @returns whether the annotation was written
  */
-export async function notifyHolder({ api, clock }: CasContext, holder: Holder): Promise<boolean> {
+export async function notifyHolder(
+  { api, clock }: CasContext,
+  holder: FoundHolder,
+): Promise<boolean> {
   const { entry, session } = holder;
-  if (!entry || session?.state !== 'present' || isPodSession(session.lease)) return false;
-  if (reservationOf(session.lease)) {
-    // No process would ever end this session. If the write fails, `doctor` reports the session.
-    const revoked = asRevoked(session.lease, microTime(clock.wall()));
-    await api.replace(revoked, { fieldManager: REVOKER.repair });
-    return false;
+  if (!entry || session?.state !== 'present') return false;
+  switch (sessionHolder(session).kind) {
+    case 'process':
+      return challenge(api, session, holder.id);
+    case 'pod':
+      return false;
+    case 'reservation': {
+      // No process would ever end this session. If the write fails, `doctor` reports the session.
+      const revoked = asRevoked(session.lease, microTime(clock.wall()));
+      await api.replace(revoked, { fieldManager: REVOKER.repair });
+      return false;
+    }
   }
+}
+
+async function challenge(
+  api: CasContext['api'],
+  session: PresentSession,
+  attempt: string,
+): Promise<boolean> {
   const { name, uid = '' } = session.lease.metadata;
-  const annotations = { [CHALLENGE_ANNOTATION]: holder.id };
+  const annotations = { [CHALLENGE_ANNOTATION]: attempt };
   const limits = { fieldManager: REQUEST_FIELD_MANAGER };
   return (await api.patch(name, { metadata: { uid, annotations } }, limits)).kind === 'done';
 }
 
 /** Whether the session looked dead when it was shown to the user, but has been renewed since. */
-async function hasRevived(casContext: CasContext, { entry, session }: Holder): Promise<boolean> {
+async function hasRevived(
+  casContext: CasContext,
+  { entry, session }: FoundHolder,
+): Promise<boolean> {
   if (!entry || session?.state !== 'present' || !isSilent(session)) return false;
   const now = await readSession(casContext, entry.session, entry.sessionUid);
   if (now.state !== 'present') return false;
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
-}
-
-/** Whether the session has missed a renewal. */
-export function isSilent({ lease, ttl, renewedAgo }: PresentSession): boolean {
-  return renewedAgo !== undefined && renewedAgo > silentAfter(lease, ttl);
 }
 
 /**

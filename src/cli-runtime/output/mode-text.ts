@@ -1,4 +1,5 @@
-import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { holderOf, type HolderFields } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
 import { durationText, printable } from './text.ts';
@@ -18,12 +19,8 @@ export function holdersText(view: LockView): string {
 }
 
 /** Names the Pod, the reservation's owner or the session of a holder or waiter. */
-export function ownerText(
-  { podLock, reservation, session }: Pick<EntryView, 'podLock' | 'reservation' | 'session'>,
-  lockNamespace: string,
-): string {
-  if (reservation) return reservation.owner;
-  return podLock ? podText(podLock, lockNamespace) : session || '?';
+export function ownerText(view: HolderFields, lockNamespace: string): string {
+  return holderName(holderOf(view), 'table', lockNamespace);
 }
 
 /** Says how long a Pod holds its lock. */
@@ -36,7 +33,7 @@ export function podHoldText({ until, untilExited, atMostSeconds, job }: PodLockV
 
 /** Whether reservations are the only holders of the lock. */
 export function isReserved({ state, holders }: LockView): boolean {
-  return state === 'held' && holders.every(({ reservation }) => reservation);
+  return state === 'held' && holders.every((view) => holderOf(view).kind === 'reservation');
 }
 
 export function isGroup({ holders }: Pick<LockView, 'holders'>): boolean {

@@ -1,3 +1,5 @@
+import { holderOf, runsClient, type ProcessHolder } from '../../diagnosis/holder/holder.ts';
+import { processName } from '../../diagnosis/holder/name.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
@@ -6,10 +8,10 @@ import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { restartedSessions } from '../../inspect/surroundings.ts';
-import type { EntryView, LockView } from '../../inspect/views.ts';
+import type { LockView } from '../../inspect/views.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import { deleteLockingPod, deletePod } from './actions.ts';
-import { nameOfProcess, type Action, type RepairPrompt, type Risk } from '../shared/messages.ts';
+import type { Action, RepairPrompt, Risk } from '../shared/messages.ts';
 
 const DEADLINE_MS = 3_000;
 const MAX_NAMES = 5;
@@ -37,8 +39,8 @@ export async function previewAction(
     case 'ask': {
       const { holders = [] } = lockNamed(snapshot, namespace, target) ?? {};
       if (holders.length === 0) return { risk: SAFE };
-      const processes = holders.filter(({ podLock, reservation }) => !podLock && !reservation);
-      const names = [...new Set(processes.map(nameOfProcess))];
+      const processes = holders.filter((one) => runsClient(holderOf(one)));
+      const names = [...new Set(processes.map(processName))];
       const said = [
         'The holder decides whether to release. A program that hangs, or ignores requests, keeps the lock.',
       ];
@@ -66,17 +68,34 @@ async function previewForcedRelease(
 ): Promise<ActionPreview> {
   const view = lockNamed(snapshot, namespace, target);
   if (!view || attempt === undefined) return { risk: UNSAFE };
-  const podLock = view.holders.find((one) => one.attempt === attempt)?.podLock;
-  if (podLock) return previewTakeFromPod(podLock, view, transport);
   const isReadable = !view.unreadableHolders.includes(attempt);
-  const holder = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
-  if (holder ? holder.reservation : isReadable) return { risk: UNSAFE };
+  const shown = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
+  if (!shown && isReadable) return { risk: UNSAFE };
+  const holder = shown && holderOf<PodLockView>(shown);
+  switch (holder?.kind) {
+    case undefined:
+    case 'process':
+      return previewTakeFromProcess(holder, { namespace, isReadable }, snapshot, transport);
+    case 'pod':
+      return previewTakeFromPod(holder.pod, view, transport);
+    case 'reservation':
+      return { risk: UNSAFE };
+  }
+}
+
+/** @param holder - undefined if the entry is unreadable, and matches no session */
+async function previewTakeFromProcess(
+  holder: ProcessHolder | undefined,
+  { namespace, isReadable }: { readonly namespace: string; readonly isReadable: boolean },
+  snapshot: Snapshot,
+  transport: Transport,
+): Promise<ActionPreview> {
   const session = holder && snapshot.sessionNamed(namespace, holder.session);
   const why = await whyProbablyDead(session, snapshot, transport);
   const { renewed = null } = session ? snapshot.view(session) : {};
   return {
     facts: [
-      ['holder', holder ? `${isReadable ? '' : 'probably '}${nameOfProcess(holder)}` : 'unknown'],
+      ['holder', holder ? `${isReadable ? '' : 'probably '}${processName(holder)}` : 'unknown'],
       ...(renewed === null ? [] : [['renewed', renewed] as const]),
     ],
     said: why === undefined ? warnings(holder, session, isReadable) : [],
@@ -137,7 +156,7 @@ async function previewTakeFromPod(
 }
 
 function warnings(
-  holder: Pick<EntryView, 'pod'> | undefined,
+  holder: ProcessHolder | undefined,
   session: SessionFacts | undefined,
   isReadable: boolean,
 ): string[] {

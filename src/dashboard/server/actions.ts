@@ -1,3 +1,5 @@
+import { holderOf, holderOfSession, runsClient } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/requests.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
@@ -105,7 +107,7 @@ export function actionsOf(view: View): Action[] {
       return [actionOn(view.paused ? 'resume' : 'pause', view), actionOn('trigger', view)];
     case 'Session':
       // The page of the lock has the actions for a Pod that holds it by its label, and for a reservation.
-      if (view.podLock || view.reservation) return [];
+      if (!runsClient(holderOfSession(view))) return [];
       return [
         ...(view.pod === null ? [] : [deletePod(view.namespace, view.pod)]),
         ...(view.state === 'blank' ? [] : [actionOn('revoke', view)]),
@@ -122,8 +124,7 @@ function lockActions(view: LockView): Action[] {
     ...new Set(all.flatMap(({ pod }) => pod ?? [])),
   ];
   const isSoleHolder = holders.length === 1;
-  // Neither a reservation nor a Pod that holds the lock by its label can receive a release request.
-  const processes = holders.filter(({ podLock, reservation }) => !podLock && !reservation);
+  const processes = holders.filter((one) => runsClient(holderOf(one)));
   const lockingPods = holders
     .flatMap(({ podLock }) => podLock ?? [])
     // A Job would keep the lock for the replacement of its Pod.
@@ -144,8 +145,9 @@ function lockActions(view: LockView): Action[] {
     ...podsOf(liveHolders).map((pod) => deletePod(namespace, pod)),
     ...unreadableHolders.map((attempt) => removeEntry(view, attempt)),
     ...(permits ? [actionOn('resize', view)] : []),
-    ...holders.map(({ attempt, process, session, podLock }) => {
-      const who = podLock ? podText(podLock, namespace) : (process ?? session);
+    ...holders.map((holder) => {
+      const { attempt } = holder;
+      const who = holderName(holderOf(holder), 'cause', namespace);
       const label = isSoleHolder ? 'Take by force' : `Take from ${who}`;
       return actionOn('take', view, { attempt, label, isInMoreMenu: true });
     }),

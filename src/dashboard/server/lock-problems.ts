@@ -1,14 +1,10 @@
+import { holderOf } from '../../diagnosis/holder/holder.ts';
+import { holderName, processName } from '../../diagnosis/holder/name.ts';
 import type { LockProblem, LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import { causeText } from '../../diagnosis/problem.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
-import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
-import {
-  nameOfProcess,
-  parseTimestamp,
-  type Problem,
-  type UnreadableEntry,
-} from '../shared/messages.ts';
+import { parseTimestamp, type Problem, type UnreadableEntry } from '../shared/messages.ts';
 import { actionOn, deletePod, removeEntry } from './actions.ts';
 
 const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
@@ -68,8 +64,11 @@ function unreadable(
     ? `Its holder annotation was edited by ${damage.by} and`
     : 'Its holder annotation';
   const holder = view.probableHolders.find(({ sessionState }) => sessionState === 'live');
-  const how = holder?.reservation ? 'has probably reserved it' : 'is alive and probably holds it';
-  const lives = holder ? ` ${nameOfProcess(holder)} ${how}.` : '';
+  const how =
+    holder && holderOf(holder).kind === 'reservation'
+      ? 'has probably reserved it'
+      : 'is alive and probably holds it';
+  const lives = holder ? ` ${processName(holder)} ${how}.` : '';
   return {
     since: damage?.at ?? null,
     sentence: `${what} cannot be read. The lock cannot be acquired.${lives}`,
@@ -77,20 +76,25 @@ function unreadable(
   };
 }
 
-function heldLong(view: LockView, holder: HolderView): Omit<Presentation, 'state'> {
+function heldLong(view: LockView, entry: HolderView): Omit<Presentation, 'state'> {
   const { namespace, name, queue, waiting = queue.length } = view;
-  const { pod, podLock } = holder;
-  const since = parseTimestamp(holder.since);
-  if (podLock) {
-    // A Job may run for hours, so there is no button.
-    return {
-      since,
-      sentence: `Held by ${podText(podLock, namespace)}, ${podHoldText(podLock)}. ${String(waiting)} waiting.`,
-    };
+  const holder = holderOf(entry);
+  const heldBy = (who: string) => ({
+    since: parseTimestamp(entry.since),
+    sentence: `Held by ${who}. ${String(waiting)} waiting.`,
+  });
+  switch (holder.kind) {
+    case 'process': {
+      const { pod } = holder;
+      return {
+        ...heldBy(`${pod ? `Pod ${pod}` : processName(holder)}, which is alive`),
+        action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
+      };
+    }
+    case 'pod':
+      // A Job may run for hours, so there is no button.
+      return heldBy(`${holderName(holder, 'label', namespace)}, ${podHoldText(holder.pod)}`);
+    case 'reservation':
+      return heldBy(holderName(holder, 'message'));
   }
-  return {
-    since,
-    sentence: `Held by ${pod ? `Pod ${pod}` : nameOfProcess(holder)}, which is alive. ${String(waiting)} waiting.`,
-    action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
-  };
 }

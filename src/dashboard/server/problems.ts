@@ -1,3 +1,4 @@
+import { processName } from '../../diagnosis/holder/name.ts';
 import { skippedTicks } from '../../diagnosis/job-timing.ts';
 import type { ScheduleProblem } from '../../diagnosis/jobs.ts';
 import type { LockServerProblem } from '../../diagnosis/lock-servers.ts';
@@ -28,7 +29,6 @@ import {
   keyOf,
   parseTimestamp,
   nameInLock,
-  nameOfProcess,
   sentenceOf,
   type ServicePods,
   type Subject,
@@ -154,7 +154,7 @@ function locksIn({ members }: DeadlockView): string[] {
 function deadlock(problem: Deadlock, snapshot: Snapshot): Problem {
   const view = problem.cycle;
   const { members } = view;
-  const names = members.map(nameOfProcess);
+  const names = members.map(processName);
   const all = [names.slice(0, -1).join(', '), names.at(-1)].join(' and ');
   const action = breakDeadlock(view, snapshot);
   const every = members.map(({ holds }): Subject => ({ kind: 'lock', ...holds }));

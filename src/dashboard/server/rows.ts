@@ -1,3 +1,5 @@
+import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
+import { processName } from '../../diagnosis/holder/name.ts';
 import { candidatesOf } from '../../protocol/candidates.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import type { Entry } from '../../protocol/entry.ts';
@@ -21,7 +23,6 @@ import {
   keyOf,
   parseTimestamp,
   nameInLock,
-  nameOfProcess,
   type Kind,
   type Row,
   type ServicePods,
@@ -107,7 +108,7 @@ function shownFacts(snapshot: Snapshot): readonly Facts[] {
   return snapshot
     .withoutInternalLocks(snapshot.facts)
     .filter((one) => one.kind !== 'other' || isTerraform(one))
-    .filter((one) => one.kind !== 'session' || (one.lockingPod === undefined && !one.reservation))
+    .filter((one) => one.kind !== 'session' || runsClient(snapshot.holderOf(one)))
     .filter(({ namespace, lease }) => !lists.has(`${namespace}/${lease}`));
 }
 
@@ -198,8 +199,9 @@ function holderSummary(view: LockView): string {
   if (!first) return '';
   if (isGroup(view)) return counted(holders.length, 'member');
   if (mode === 'shared' && others.length > 0) return counted(holders.length, 'reader');
+  const holder = holderOf(first);
   return (
-    (first.reservation ? reservedByText(first.reservation) : nameInLock(first, view.namespace)) +
+    (holder.kind === 'reservation' ? reservedByText(holder) : nameInLock(first, view.namespace)) +
     (others.length === 0 ? '' : ` and ${String(others.length)} more`)
   );
 }
@@ -281,7 +283,7 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   const [{ namespace, name } = { namespace: '', name: '' }] = views;
   const { group = '' } = shardOf(name) ?? {};
   const holders = views.flatMap((view) => view.holders);
-  const owners = new Set(holders.map(nameOfProcess));
+  const owners = new Set(holders.map(processName));
   const processes = owners.size === 1 ? '1 process' : `${String(owners.size)} processes`;
   return rowWith(
     { kind: 'shards', namespace, name: group, lease: leaseName(group).lease },

@@ -1,9 +1,9 @@
 import type { Advice } from '../../admin/output/advice.ts';
+import { holderOf, type HolderFields } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
-import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
 
 /** Messages between the server of `leasehold dashboard` and its page. Times are milliseconds since the epoch. */
@@ -391,21 +391,9 @@ export function keyOf({ kind, namespace, lease }: SubjectId): string {
   return `${kind}/${namespace}/${lease}`;
 }
 
-/** The display name of a process: its Pod's name, if it has one. */
-export function nameOfProcess({
-  pod,
-  process,
-  session,
-}: Pick<EntryView, 'pod' | 'process' | 'session'>): string {
-  return pod ?? process ?? session;
-}
-
 /** The display name of a holder or waiter of a lock in `namespace`. */
-export function nameInLock(
-  party: Parameters<typeof nameOfProcess>[0] & { readonly podLock: PodLockView | null },
-  namespace: string,
-): string {
-  return party.podLock ? podText(party.podLock, namespace) : nameOfProcess(party);
+export function nameInLock(party: HolderFields, namespace: string): string {
+  return holderName(holderOf(party), 'label', namespace);
 }
 
 /** Turns a message into a sentence. */

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { nameOfProcess, type Tone } from '../shared/messages.ts';
+import { processName } from '../../diagnosis/holder/name.ts';
+import type { Tone } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { EntryView } from '../../inspect/views.ts';
 import { hashOf } from './route.ts';
@@ -53,7 +54,7 @@ export function Process({ entry, namespace }: { entry: EntryView; namespace: str
   return (
     <>
       <a href={hashOf({ kind: 'process', namespace, lease: session })}>
-        {printable(nameOfProcess(entry))}
+        {printable(processName(entry))}
       </a>{' '}
       <State tone={sessionState !== 'live' ? 'bad' : isSilent ? 'warn' : 'good'}>
         {sessionState !== 'live' ? sessionState : isSilent ? 'silent' : 'alive'}

@@ -1,5 +1,8 @@
+import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { parseTimestamp, nameOfProcess, type QueuePage } from '../shared/messages.ts';
+import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
+import { processName } from '../../diagnosis/holder/name.ts';
+import { parseTimestamp, type QueuePage } from '../shared/messages.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
@@ -28,18 +31,18 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
           </p>
         )}
         {holders.slice(0, MAX_HOLDERS).map((holder) => (
-          <Holder key={holder.attempt} holder={holder} lock={view} />
+          <Holder key={holder.attempt} view={holder} lock={view} />
         ))}
         {holding > MAX_HOLDERS && <p>And {holding - MAX_HOLDERS} more.</p>}
         {probableHolders.map((holder) => (
           <Facts
             key={holder.attempt}
             facts={[
-              ['probable holder', nameOfProcess(holder)],
+              ['probable holder', processName(holder)],
               ['node', nodeOf(holder.pod)],
               [
                 'process',
-                !holder.reservation &&
+                runsClient(holderOf(holder)) &&
                   (holder.sessionState === 'live' ? 'alive and renewing' : holder.sessionState),
               ],
             ]}
@@ -52,12 +55,21 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
   );
 }
 
-function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
-  const { pod, podLock, fencingToken, since, releaseRequested, permits, mode, ttlSeconds } = holder;
-  if (podLock) return <PodHolder holder={holder} pod={podLock} lockNamespace={lock.namespace} />;
-  const { reservation } = holder;
-  if (reservation)
-    return <ReservationFacts reservation={reservation} since={since} namespace={lock.namespace} />;
+function Holder({ view, lock }: { view: HolderView; lock: LockView }): JSX.Element {
+  const { namespace } = lock;
+  const holder = holderOf(view);
+  switch (holder.kind) {
+    case 'process':
+      return <ProcessHolder holder={view} lock={lock} />;
+    case 'pod':
+      return <PodHolder holder={view} pod={holder.pod} lockNamespace={namespace} />;
+    case 'reservation':
+      return <ReservationFacts reservation={holder} since={view.since} namespace={namespace} />;
+  }
+}
+
+function ProcessHolder({ holder, lock }: { holder: HolderView; lock: LockView }) {
+  const { pod, fencingToken, since, releaseRequested, permits, mode, ttlSeconds } = holder;
   const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'a few seconds';
   const reader = mode === 'shared' ? 'reader' : null;
   return (

@@ -1,4 +1,5 @@
-import { nameOfProcess, type ServerLockList, type ServicePods } from '../shared/messages.ts';
+import { processName } from '../../diagnosis/holder/name.ts';
+import type { ServerLockList, ServicePods } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { LockServerView } from '../../inspect/views.ts';
 import { usePolling } from './hooks.ts';
@@ -43,7 +44,7 @@ export function ServerSection({
           lines={servers.map((server) => ({
             key: server.session,
             cells: [
-              printable(nameOfProcess(server)),
+              printable(processName(server)),
               <State tone={server.sessionState === 'live' ? 'good' : 'bad'}>
                 {server.sessionState}
               </State>,

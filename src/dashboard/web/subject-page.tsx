@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { processName } from '../../diagnosis/holder/name.ts';
 import {
   KINDS,
   keyOf,
   parseTimestamp,
   nameInLock,
-  nameOfProcess,
   type CheckedAction,
   type UnreadableEntry,
   type Page,
@@ -263,13 +263,13 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
         {members.map((member, index) => (
           <li key={member.session + member.holds.lease}>
             <div class="box">
-              <b>{printable(nameOfProcess(member))}</b>
+              <b>{printable(processName(member))}</b>
               <small>holds {printable(member.holds.name)}</small>
             </div>
             <span class="arrow">
               waits for <b>{printable(member.waitsFor.name)}</b>
               {index === last && members[0] && (
-                <small>held by {printable(nameOfProcess(members[0]))}</small>
+                <small>held by {printable(processName(members[0]))}</small>
               )}
             </span>
           </li>

@@ -1,3 +1,4 @@
+import { holderOfSession, runsClient } from '../../diagnosis/holder/holder.ts';
 import { parseTimestamp, type Kind, type Page } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type {
@@ -205,14 +206,12 @@ function Run({ run }: { run: LastRunView }) {
 
 function ProcessSection({ view }: { view: SessionView }) {
   const { process, pod, podLock, started, renewed, ttlSeconds, holds, waitsFor } = view;
-  if (view.reservation && holds.length > 0) {
+  const holder = holderOfSession(view);
+  const isRenewed = runsClient(holder);
+  if (holder.kind === 'reservation' && holds.length > 0) {
     return (
       <Section title="Reservation">
-        <ReservationFacts
-          reservation={view.reservation}
-          since={renewed}
-          namespace={view.namespace}
-        />
+        <ReservationFacts reservation={holder} since={renewed} namespace={view.namespace} />
       </Section>
     );
   }
@@ -224,8 +223,8 @@ function ProcessSection({ view }: { view: SessionView }) {
           ['Pod', pod],
           ['node', nodeOf(pod)],
           ['started', <Timestamp at={parseTimestamp(started)} />],
-          ['renewed', !podLock && <Timestamp at={parseTimestamp(renewed)} />],
-          ['counts as dead', !podLock && `after ${durationText(ttlSeconds)} without a renewal`],
+          ['renewed', isRenewed && <Timestamp at={parseTimestamp(renewed)} />],
+          ['counts as dead', isRenewed && `after ${durationText(ttlSeconds)} without a renewal`],
           ['holds', holds.join(', ') || 'nothing'],
           ['waits for', waitsFor.join(', ') || 'nothing'],
         ]}

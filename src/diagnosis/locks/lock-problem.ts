@@ -1,9 +1,10 @@
 import { QUEUE_PREFIX } from '../../protocol/record.ts';
+import type { HolderState } from '../holder/state.ts';
 import type { Command, Problem, RemedyStep } from '../problem.ts';
-import type { Liveness, ObservedEntry, ObservedLock } from './observed-lock.ts';
+import type { ObservedEntry, ObservedLock } from './observed-lock.ts';
 
 export type LockProblemKind =
-  | `session-${Exclude<Liveness, 'live'>}`
+  | `session-${Exclude<HolderState, 'live'>}`
   | 'holder-unreadable'
   | 'holder-newer'
   | 'holder-edited'

@@ -1,22 +1,14 @@
 import type { Entry } from '../../protocol/entry.ts';
-import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { LockRecord } from '../../protocol/record.ts';
-import type { ProcessRef } from '../remedies.ts';
+import type { Holder } from '../holder/holder.ts';
+import { holderName } from '../holder/name.ts';
+import type { HolderState } from '../holder/state.ts';
 
-/**
- * What the session of a holder or waiter shows. A Pod that takes the lock by its label is `live` unless it was revoked.
- *
- * - `silent`: has missed a renewal. `overdue`: has not renewed for its TTL.
- * - `restarted`: its container has restarted, which proves that the process has exited.
- * - `abandoned`: the process has given up this attempt.
- */
-export type Liveness =
-  'live' | 'silent' | 'overdue' | 'restarted' | 'revoked' | 'abandoned' | 'missing';
-
-export interface ObservedEntry extends Entry, ProcessRef {
-  readonly liveness: Liveness;
+export interface ObservedEntry extends Entry {
+  readonly holder: Holder<EntryPod>;
+  readonly state: HolderState;
   readonly renewedAt: number | undefined;
   /** The TTL after which waiters revoke the session: the longer one of the entry's and the session's. */
   readonly sessionTtl: number;
@@ -43,24 +35,21 @@ export interface ObservedLock extends Pick<
   readonly beyondQueue: number;
   /** Set if Pods hold or request the lock by their label. */
   readonly pods?: PodLockState | undefined;
-  /** The live process that the first unreadable holder probably belongs to. */
-  readonly probableHolder: ProcessRef | undefined;
+  /** The owner of the live session that the first unreadable holder probably belongs to. */
+  readonly probableHolder: Holder | undefined;
   /** The `holderIdentity`, if somebody else has overwritten it. Empty if it was cleared. */
   readonly editedHolder?: string;
   /** Since when the lock has had the same holders, and waiters if it has any. */
   readonly movedAt: number | undefined;
 }
 
-/** Whether the entry's process may still act. */
-export function mayBeAlive({ liveness }: ObservedEntry): boolean {
-  return liveness === 'live' || liveness === 'silent';
+/** Whether the holder or waiter may still act. */
+export function mayBeAlive({ state }: ObservedEntry): boolean {
+  return state === 'live' || state === 'silent';
 }
 
-export function ownerName(entry: ObservedEntry, { namespace }: ObservedLock): string {
-  const pod = podOfEntry(entry);
-  return pod
-    ? podText(pod, namespace)
-    : (entry.reservation?.owner ?? entry.process ?? entry.session);
+export function ownerName({ holder }: ObservedEntry, { namespace }: ObservedLock): string {
+  return holderName(holder, 'cause', namespace);
 }
 
 export function waitingText({ queue, beyondQueue }: ObservedLock): string {

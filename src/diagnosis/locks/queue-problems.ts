@@ -1,12 +1,11 @@
 import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { backoffRemedy } from '../pod-locks/jobs.ts';
-import { holderDeletion, holdingJob, preventRetry } from '../pod-locks/remedies.ts';
+import { holderRemedy } from '../holder/remedy.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
-import { revokeSession, stopProcess } from '../remedies.ts';
-import { releaseCommand, removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
+import { endReservation, revokeSession, stopProcess } from '../remedies.ts';
+import { removeWaiter, type LockProblem } from './lock-problem.ts';
 import {
   mayBeAlive,
   ownerName,
@@ -42,7 +41,7 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
   // A lock server lists only some of the holders.
   if (next && oldest && (lock.server !== undefined || !mayHoldBeside(holders, next, resized))) {
     // `reservationNotes` explains this wait.
-    if (oldest.reservation) return undefined;
+    if (oldest.holder.kind === 'reservation') return undefined;
     const names = holders.map((holder) => ownerName(holder, lock));
     return {
       kind: 'held-long',
@@ -50,7 +49,7 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
       since,
       entry: oldest,
       cause: `${stalled}: ${listed(names, 3)} ${names.length === 1 ? 'holds' : 'hold'} it, and ${waitingText(lock)}`,
-      remedy: (lock.pods && backoffRemedy(lock.pods, oldest)) ?? heldLongRemedy(lock, oldest),
+      remedy: holderRemedy(oldest, lock),
     };
   }
   const who = ownerName(first, lock);
@@ -104,60 +103,31 @@ function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProbl
   };
 }
 
-function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
-  const who = ownerName(holder, lock);
-  const pod = podOfEntry(holder);
-  if (pod) {
-    const listedPod = lock.pods?.findPod(pod.uid);
-    // The entry may have been restored from another namespace's backup. Its Pod then works under another lock.
-    return pod.namespace === lock.namespace
-      ? [
-          {
-            text: `if ${who} should have finished by now, delete ${holdingJob(pod, listedPod) ? 'its Job' : 'that Pod'}`,
-            command: holderDeletion(pod, listedPod),
-          },
-          ...(listedPod && !pod.job ? preventRetry(listedPod) : []),
-        ]
-      : [
-          {
-            text: `check that ${who} really uses this lock in namespace ${lock.namespace}, and whether the Pod should have finished by now`,
-            command: ['kubectl', 'describe', 'pod', pod.name, '-n', pod.namespace],
-          },
-        ];
-  }
-  const text = lock.releaseRequests.has(holder.id)
-    ? `a release was already requested, but ${who} decides whether to release. To request it again`
-    : `if ${who} should have finished by now, request a release`;
-  return [
-    { text, command: releaseCommand(lock, '--ask') },
-    stopProcess('if the holder hangs, restart it', holder, lock.namespace),
-    removeHolder(
-      'force the release only if the holder has exited and still holds the lock',
-      lock,
-      holder.id,
-    ),
-  ];
-}
-
-function endedWaiterStep(lock: ObservedLock, { id, session, liveness }: ObservedEntry): RemedyStep {
+function endedWaiterStep(lock: ObservedLock, { id, session, state }: ObservedEntry): RemedyStep {
   if (lock.server !== undefined)
     return { text: 'no action is needed: the lock server removes the waiter within seconds' };
   // The process of an abandoned attempt is alive, and may hold other locks.
-  return liveness === 'missing' || liveness === 'abandoned'
+  return state === 'missing' || state === 'abandoned'
     ? removeWaiter('remove the waiter from the queue', lock, id)
     : revokeSession(session, lock.namespace);
 }
 
-function unexplainedRemedy({ namespace }: ObservedLock, waiter: ObservedEntry): Remedy {
-  if (podOfEntry(waiter)) {
-    const text = 'if this persists, check that the operator runs with Pod locks enabled';
-    return [{ text, command: ['leasehold', 'doctor', '-n', namespace] }];
+function unexplainedRemedy({ namespace }: ObservedLock, { holder: waiter }: ObservedEntry): Remedy {
+  switch (waiter.kind) {
+    case 'process': {
+      const text = 'look for failed API requests in the log of the waiter';
+      return [
+        waiter.pod === null
+          ? { text }
+          : { text, command: ['kubectl', 'logs', waiter.pod, '-n', namespace] },
+        stopProcess('if no request has failed, restart the waiter', waiter, namespace),
+      ];
+    }
+    case 'pod': {
+      const text = 'if this persists, check that the operator runs with Pod locks enabled';
+      return [{ text, command: ['leasehold', 'doctor', '-n', namespace] }];
+    }
+    case 'reservation':
+      return [endReservation(waiter, namespace)];
   }
-  const text = 'look for failed API requests in the log of the waiter';
-  return [
-    waiter.pod === null
-      ? { text }
-      : { text, command: ['kubectl', 'logs', waiter.pod, '-n', namespace] },
-    stopProcess('if no request has failed, restart the waiter', waiter, namespace),
-  ];
 }

@@ -1,46 +1,63 @@
 import { isKeptWhenEmpty } from '../../protocol/settle.ts';
-import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { processName, stopProcess } from '../remedies.ts';
+import { runsClient } from '../holder/holder.ts';
+import { processName } from '../holder/name.ts';
+import type { Remedy } from '../problem.ts';
+import { stopProcess, type ProcessRef } from '../remedies.ts';
 import { releaseCommand, removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
 import { ownerName, type ObservedLock } from './observed-lock.ts';
 import { REACTION_MS } from './stall.ts';
 
 export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
-  const { name, namespace, unreadableHolders, probableHolder: holder } = lock;
+  const { name, unreadableHolders } = lock;
   const [attempt] = unreadableHolders;
   if (attempt === undefined) return undefined;
-  const owner = holder?.reservation?.owner;
-  const how = owner === undefined ? 'holds it, and is alive' : 'has reserved it';
-  const who = holder ? `. ${processName(holder)} probably ${how}` : '';
-  const check =
-    owner === undefined
-      ? 'find out who wrote the annotation'
-      : `make sure that ${owner} no longer relies on the reservation`;
+  const { guess, remedy } = aboutProbableHolder(lock, attempt);
   return {
     kind: 'holder-unreadable',
     severity: 'bad',
-    cause: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${who}`,
-    remedy:
-      holder && owner === undefined
-        ? [
-            stopProcess(
-              'stop the holder first, or the lock could have two holders',
-              holder,
-              namespace,
-            ),
-            removeHolder('after the holder has exited, remove its annotation', lock, attempt),
-          ]
-        : [removeHolder(`${check}, and then remove it`, lock, attempt)],
+    cause: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${guess}`,
+    remedy,
   };
+}
+
+function aboutProbableHolder(
+  lock: ObservedLock,
+  attempt: string,
+): { readonly guess: string; readonly remedy: Remedy } {
+  const { probableHolder: holder, namespace } = lock;
+  const removeAfter = (check: string): Remedy => [
+    removeHolder(`${check}, and then remove it`, lock, attempt),
+  ];
+  const stopFirst = (process: ProcessRef) => ({
+    guess: `. ${processName(process)} probably holds it, and is alive`,
+    remedy: [
+      stopProcess('stop the holder first, or the lock could have two holders', process, namespace),
+      removeHolder('after the holder has exited, remove its annotation', lock, attempt),
+    ] as const,
+  });
+  switch (holder?.kind) {
+    case undefined:
+      return { guess: '', remedy: removeAfter('find out who wrote the annotation') };
+    case 'process':
+      return stopFirst(holder);
+    case 'pod':
+      // The Pod may be in another namespace, which only the unreadable annotation has.
+      return stopFirst({ session: holder.session, process: holder.pod.name, pod: null });
+    case 'reservation':
+      return {
+        guess: `. ${holder.owner} probably has reserved it`,
+        remedy: removeAfter(`make sure that ${holder.owner} no longer relies on the reservation`),
+      };
+  }
 }
 
 /** The annotations decide who holds a lock, so the edit blocks nothing. But its author may believe that it has the lock. */
 export function editedHolder(lock: ObservedLock): LockProblem | undefined {
   if (lock.editedHolder === undefined) return undefined;
-  const [holder] = lock.holders;
+  const [entry] = lock.holders;
   const edit =
     lock.editedHolder === '' ? 'cleared' : `overwritten with ${JSON.stringify(lock.editedHolder)}`;
-  const actual = holder ? `${ownerName(holder, lock)} still holds the lock` : 'the lock is free';
+  const actual = entry ? `${ownerName(entry, lock)} still holds the lock` : 'the lock is free';
   const correction = 'the next grant corrects the field';
   return {
     kind: 'holder-edited',
@@ -50,7 +67,7 @@ export function editedHolder(lock: ObservedLock): LockProblem | undefined {
       {
         text: 'if another library uses this Lease, give the lock another name, because the two do not exclude each other',
       },
-      holder && !podOfEntry(holder) && !holder.reservation
+      entry && runsClient(entry.holder)
         ? {
             text: `${correction}. To free the lock, ask its holder`,
             command: releaseCommand(lock, '--ask'),

@@ -1,6 +1,6 @@
 import { reservedByText } from '../../protocol/reservation.ts';
 import { durationText } from '../../util/text.ts';
-import { endReservation } from '../remedies.ts';
+import { holderRemedy } from '../holder/remedy.ts';
 import type { LockProblem } from './lock-problem.ts';
 import { waitingText, type ObservedLock } from './observed-lock.ts';
 
@@ -8,8 +8,8 @@ import { waitingText, type ObservedLock } from './observed-lock.ts';
 export function reservationNotes(lock: ObservedLock, now: number): LockProblem[] {
   return lock.holders
     .flatMap((entry) => {
-      const { reservation, liveness, mode, since = now } = entry;
-      if (!reservation || liveness !== 'live') return [];
+      const { holder, state, mode, since = now } = entry;
+      if (holder.kind !== 'reservation' || state !== 'live') return [];
       const what = `${mode === 'permit' ? 'a permit of ' : ''}lock ${lock.name}`;
       const age = durationText(Math.max(0, now - since) / 1_000);
       return {
@@ -17,8 +17,8 @@ export function reservationNotes(lock: ObservedLock, now: number): LockProblem[]
         severity: 'info',
         since,
         entry,
-        cause: `${what} was reserved by ${reservedByText(reservation)} ${age} ago, and ${waitingText(lock)}`,
-        remedy: [endReservation(reservation, lock.namespace)],
+        cause: `${what} was reserved by ${reservedByText(holder)} ${age} ago, and ${waitingText(lock)}`,
+        remedy: holderRemedy(entry, lock),
       } as const;
     })
     .sort((a, b) => a.since - b.since);

@@ -1,12 +1,13 @@
+import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { limitOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
-import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
-import { reservedByText, type Reservation } from '../../protocol/reservation.ts';
+import type { Reservation } from '../../protocol/reservation.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
 import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
@@ -36,7 +37,7 @@ function describeTooFewPermits(
   if (next.weight <= limit) return undefined;
   const who = context.sessions.ownerOf(next)
     ? 'a call of this process'
-    : (podName(next) ?? next.session);
+    : holderName(holderOfEntry(next), 'message');
   const [wanted, where] = [String(next.weight), `-n ${context.api.namespace}`];
   return `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run: leasehold resize ${name.lease} --permits ${wanted} ${where}`;
 }
@@ -56,18 +57,21 @@ function describeHolders(
   const shown = silent ?? oldestOf(holders);
   if (!shown)
     return isLockPaused(resized) ? 'paused until somebody runs leasehold resume' : undefined;
-  const who = sessions.ownerOf(shown) ? THIS_PROCESS : (podName(shown) ?? shown.session);
+  const holder = deaths.holderOf(shown);
+  const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
   const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
-  const reservation = deaths.reservationOf(shown);
-  if (reservation) {
-    const remedy = reservationRemedy(reservation, context.api.namespace);
-    return `held by a reservation of ${reservedByText(reservation)}${span}${more}; ${remedy}`;
+  switch (holder.kind) {
+    case 'reservation':
+      return `held by ${who}${span}${more}; ${reservationRemedy(holder, context.api.namespace)}`;
+    case 'process':
+    case 'pod': {
+      if (!silent) return `held by ${who}${span}${more}`;
+      const needed = spanText(silent.ttl * 1_000 + lockDelayOf(silent));
+      return `held by ${who}, which seems dead,${span}${more}; taking over needs a wait of more than ${needed}`;
+    }
   }
-  if (!silent) return `held by ${who}${span}${more}`;
-  const needed = spanText(silent.ttl * 1_000 + lockDelayOf(silent));
-  return `held by ${who}, which seems dead,${span}${more}; taking over needs a wait of more than ${needed}`;
 }
 
 function oldestOf(holders: readonly Entry[]): Entry | undefined {
@@ -79,12 +83,6 @@ function reservationRemedy({ lock, owner }: Reservation, namespace: string): str
   return /^\w[\w./@-]*$/.test(owner)
     ? `if ${owner} has finished, run: leasehold unreserve ${lock} --owner ${owner} -n ${namespace}`
     : `for the unreserve command, see: leasehold describe ${lock} -n ${namespace}`;
-}
-
-/** Names the Pod that holds or waits by this entry. Returns undefined if the entry belongs to a process. */
-export function podName(entry: Entry): string | undefined {
-  const pod = podOfEntry(entry);
-  return pod && `Pod ${pod.namespace}/${pod.name}`;
 }
 
 /** A cause that neither a release nor a TTL ends, and that is therefore reported at once. */

@@ -1,9 +1,10 @@
+import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { contradicts, limitOf } from '../../protocol/mode.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
-import { podName } from './held-by.ts';
 
 /**
  * Whether any holder or waiter uses this Lease with different settings, such as another number of permits. Ignores
@@ -35,9 +36,10 @@ export async function checkNoConflictingSpec(
       spec.mode === entry.mode
         ? 'use the same number of permits in all programs (for a rollout, first run leasehold resize with --permits NEW --stated OLD)'
         : 'use the semaphore in all programs, all of its permits for work that must run alone';
+    const holder = holderOfEntry(entry);
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${podName(entry) ?? `session ${entry.session}`}: ${remedy}, and different names for different locks`,
+      `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${holder.kind === 'process' ? 'session ' : ''}${holderName(holder, 'message')}: ${remedy}, and different names for different locks`,
     );
   }
 }

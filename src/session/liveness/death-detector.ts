@@ -1,3 +1,4 @@
+import { holderOfEntry, type Holder } from '../../diagnosis/holder/holder.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../../protocol/lease.ts';
@@ -79,6 +80,11 @@ export class DeathDetector {
   /** Returns the reservation that the entry's session had when it was last seen. Sends no request. */
   reservationOf(entry: Entry): Reservation | undefined {
     return this.#cachedSession(entry)?.reservation;
+  }
+
+  /** Classifies a holder or waiter by what this process has seen of its session. Sends no request. */
+  holderOf(entry: Entry): Holder {
+    return holderOfEntry(entry, { reservation: this.reservationOf(entry) });
   }
 
   refresh(entry: Entry, signal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@ import {
   findHolder,
   releaseHolder,
   notifyHolder,
-  type Holder,
+  type FoundHolder,
 } from '../../../src/admin/repair/release-by-force.ts';
 import { revoke } from '../../../src/session/revoke.ts';
 import { failure } from '../unit/diagnostics.ts';
@@ -26,11 +26,11 @@ function adminActions(world: World) {
     host,
     find,
     look: async (attempt?: string) => must((await find(attempt)).holder),
-    release: (holder: Holder, limit?: number) =>
+    release: (holder: FoundHolder, limit?: number) =>
       time.settled(releaseHolder(casContext, holder), limit),
-    refusal: (holder: Holder, limit?: number) =>
+    refusal: (holder: FoundHolder, limit?: number) =>
       time.settled(rejection(releaseHolder(casContext, holder)), limit),
-    tell: (holder: Holder) => time.settled(notifyHolder(casContext, holder)),
+    tell: (holder: FoundHolder) => time.settled(notifyHolder(casContext, holder)),
   };
 }
 

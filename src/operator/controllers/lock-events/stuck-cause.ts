@@ -1,9 +1,6 @@
+import type { HolderState } from '../../../diagnosis/holder/state.ts';
 import type { LockProblem } from '../../../diagnosis/locks/lock-problem.ts';
-import type {
-  Liveness,
-  ObservedEntry,
-  ObservedLock,
-} from '../../../diagnosis/locks/observed-lock.ts';
+import type { ObservedEntry, ObservedLock } from '../../../diagnosis/locks/observed-lock.ts';
 import { diagnoseLock } from '../../../diagnosis/locks/problems.ts';
 import { causeText, remedyText } from '../../../diagnosis/problem.ts';
 import { factsOf, type Facts } from '../../../inspect/facts.ts';
@@ -11,7 +8,6 @@ import { observeLock } from '../../../inspect/observe-lock.ts';
 import { Snapshot } from '../../../inspect/snapshot.ts';
 import type { LeaseApi } from '../../../kube/lease/lease-api.ts';
 import { isMissing } from '../../../kube/outcome.ts';
-import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import { plainCommandText } from '../../../cli-runtime/output/command-line.ts';
 import type { StuckQueue } from '../../cache/stuck-queues.ts';
 import type { Report, StuckBehind } from '../../events/report.ts';
@@ -22,7 +18,7 @@ const MAX_WAITERS = 3;
 
 const NOT_BLOCKING: readonly LockProblem['kind'][] = ['waiter-unreadable', 'holder-edited'];
 
-const BEHIND: Readonly<Record<Liveness, StuckBehind>> = {
+const BEHIND: Readonly<Record<HolderState, StuckBehind>> = {
   live: 'alive',
   silent: 'alive',
   abandoned: 'alive',
@@ -62,7 +58,7 @@ export async function readStuckCause(
   const now = read.serverTime ?? wall;
   const known = observeLock(new Snapshot(sessions, now), facts);
   const orLive = (entry: ObservedEntry): ObservedEntry =>
-    names.has(entry.session) ? entry : { ...entry, liveness: 'live' };
+    names.has(entry.session) ? entry : { ...entry, state: 'live' };
   const observed = {
     ...known,
     holders: known.holders.map(orLive),
@@ -86,7 +82,13 @@ function remedyOf({ kind, remedy }: LockProblem, { lease, namespace }: ObservedL
     : remedyText(remedy, plainCommandText);
 }
 
-function behindOf({ holders: [holder], unreadableHolders }: ObservedLock): StuckBehind {
-  if (!holder) return unreadableHolders.length > 0 ? 'unreadable' : 'nobody';
-  return podOfEntry(holder) ? 'pod' : BEHIND[holder.liveness];
+function behindOf({ holders: [first], unreadableHolders }: ObservedLock): StuckBehind {
+  if (!first) return unreadableHolders.length > 0 ? 'unreadable' : 'nobody';
+  switch (first.holder.kind) {
+    case 'pod':
+      return 'pod';
+    case 'process':
+    case 'reservation':
+      return BEHIND[first.state];
+  }
 }

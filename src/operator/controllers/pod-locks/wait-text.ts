@@ -1,3 +1,5 @@
+import { holderOfEntry } from '../../../diagnosis/holder/holder.ts';
+import { holderName } from '../../../diagnosis/holder/name.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import { isLockPaused } from '../../../protocol/permits.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
@@ -5,7 +7,6 @@ import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { maxWaitMs } from '../../../protocol/pod-lock/plan/deadline.ts';
 import type { Timeout } from '../../../protocol/pod-lock/plan/draft.ts';
 import type { TimeoutCause } from '../../../protocol/pod-lock/plan/facts.ts';
-import { jobText, podText } from '../../../protocol/pod-lock/pod-text.ts';
 import { MAX_WAIT_ANNOTATION } from '../../../protocol/pod-lock/request.ts';
 import { blockingWaiter } from '../../../protocol/pod-lock/wait-reason.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
@@ -44,11 +45,7 @@ export function blockerText(record: LockRecord, pod: WaitingPod): string {
 }
 
 function ownerText(entry: Entry, { metadata: { namespace = '' } }: LockRecord['lease']): string {
-  const pod = podOfEntry(entry);
-  if (!pod) return `session ${entry.session}`;
-  return pod.job
-    ? jobText({ ...pod.job, namespace: pod.namespace }, namespace)
-    : podText(pod, namespace);
+  return holderName(holderOfEntry(entry), 'event', namespace);
 }
 
 /** @param record - undefined if the lock has no Lease, or the Pod's user may not see it */

@@ -66,7 +66,7 @@ export const repair: Rules = {
     rule: 'others learn it by a challenge at their next renewal',
     without: 'A holder that does not watch its lock keeps working until its own release.',
     file: 'src/admin/repair/release-by-force.ts',
-    find: '[CHALLENGE_ANNOTATION]: holder.id',
+    find: '[CHALLENGE_ANNOTATION]: attempt',
     replace: "[CHALLENGE_ANNOTATION]: ''",
     shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
   },

@@ -1,0 +1,44 @@
+import type { Holder } from './holder.ts';
+
+/**
+ * What a viewer can tell about a holder or waiter. No client acts on it: see `session/liveness` for that.
+ *
+ * - `silent`: has missed a renewal. `overdue`: has not renewed for its TTL.
+ * - `restarted`: its container has restarted.
+ * - `abandoned`: the process has given up this attempt.
+ */
+export type HolderState =
+  'live' | 'silent' | 'overdue' | 'restarted' | 'revoked' | 'abandoned' | 'missing';
+
+/** What a viewer has read of a holder's session. */
+export interface SessionEvidence {
+  readonly isRevoked: boolean;
+  /** The age of the last renewal, by the API server's clock. */
+  readonly renewedAgoMs: number;
+  readonly silentAfterMs: number;
+  readonly ttlMs: number;
+  /** Whether the session lists the holder's attempt as abandoned. */
+  readonly isAbandoned?: boolean;
+  readonly hasRestarted?: boolean;
+}
+
+/** @param session - undefined if the session does not exist */
+export function holderState(holder: Holder, session: SessionEvidence | undefined): HolderState {
+  if (session?.isAbandoned) return 'abandoned';
+  if (session?.isRevoked) return 'revoked';
+  switch (holder.kind) {
+    case 'process':
+      if (!session) return 'missing';
+      return session.hasRestarted ? 'restarted' : renewalState(session);
+    case 'pod':
+      // A Pod keeps its entry across restarts of its containers, and even if its session is missing.
+      return 'live';
+    case 'reservation':
+      return session ? 'live' : 'missing';
+  }
+}
+
+function renewalState({ renewedAgoMs, silentAfterMs, ttlMs }: SessionEvidence): HolderState {
+  if (renewedAgoMs > ttlMs) return 'overdue';
+  return renewedAgoMs > silentAfterMs ? 'silent' : 'live';
+}
