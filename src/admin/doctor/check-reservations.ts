@@ -5,10 +5,11 @@ import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { findingOf, type Finding } from './finding.ts';
+import { assignProblems } from './problem-checks.ts';
 
 /** Lists the reservations, because they never expire. One that has stalled a queue is a warning. */
-export function checkReservations(snapshot: Snapshot): Finding[] {
-  const diagnosis = new Diagnosis(snapshot);
+export function checkReservations(snapshot: Snapshot, restarted?: ReadonlySet<string>): Finding[] {
+  const diagnosis = new Diagnosis(snapshot, restarted);
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind === 'session') return leftOver(facts, snapshot);
     return facts.kind === 'lock' ? reservations(facts, diagnosis) : [];
@@ -17,19 +18,15 @@ export function checkReservations(snapshot: Snapshot): Finding[] {
 
 function reservations(lock: LockFacts, diagnosis: Diagnosis): Finding[] {
   const { snapshot } = diagnosis;
-  // `checkStuck` reports the first problem of a lock, if that needs attention.
-  return diagnosis
-    .ofLock(lock)
-    .filter(
-      ({ kind, severity }, index) => kind === 'reserved' && (severity === 'info' || index > 0),
-    )
-    .map((problem) =>
-      findingOf('reservations', problem, snapshot.at, {
-        lock: lock.name,
-        owner: problem.entry && holderName(problem.entry.holder, 'table'),
-        seconds: snapshot.age(problem.since),
-      }),
-    );
+  return assignProblems(lock, diagnosis).flatMap(({ problem, check }) => {
+    if (check !== 'reservations') return [];
+    const holder = 'entry' in problem ? problem.entry.holder : undefined;
+    return findingOf(check, problem, snapshot.at, {
+      lock: lock.name,
+      owner: holder && holderName(holder, 'table'),
+      seconds: snapshot.age(problem.since),
+    });
+  });
 }
 
 function leftOver(session: SessionFacts, snapshot: Snapshot): Finding[] {

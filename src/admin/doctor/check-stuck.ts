@@ -3,31 +3,16 @@ import { Diagnosis, type LeaseProblem } from '../../inspect/diagnosis.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { findingOf, type Finding } from './finding.ts';
+import { assignProblems, type ProblemCheck } from './problem-checks.ts';
 
-type Kind = LeaseProblem['kind'];
-
-/** `checkDeadlocks`, `checkLeases` and `checkLockServers` report these problems. `checkStuck` reports all others. */
-const OF_OTHER_CHECKS: readonly Kind[] = [
-  'deadlock',
-  'holder-unreadable',
-  'waiter-unreadable',
-  'not-renewed',
-  'no-server',
-  'partitions-unserved',
-  'single-server',
+/** `checkStuck` also reports these, always as warnings, because scripts rely on the exit code. */
+const WARNING_CHECKS: readonly ProblemCheck[] = [
+  'barrier',
+  'holder-identity',
+  'state',
+  'takeover',
+  'terraform',
 ];
-
-/**
- * The problems that have a check of their own. They are always warnings, because scripts rely on the exit code.
- */
-const WARNING_CHECKS: Partial<Record<Kind, string>> = {
-  'barrier-broken': 'barrier',
-  'holder-edited': 'holder-identity',
-  'label-lost': 'state',
-  'state-unreadable': 'state',
-  'taken-over': 'takeover',
-  'state-locked': 'terraform',
-};
 
 /**
  * Reports the locks, elections and jobs that make no progress, and any other problem of a Lease that needs attention.
@@ -51,28 +36,13 @@ export function checkStuck(
 
 function findingsOf(facts: Facts, diagnosis: Diagnosis): Finding[] {
   const { snapshot } = diagnosis;
-  const problems = diagnosis
-    .of(facts)
-    .filter((problem) => needsAttention(problem) && !isOfOtherCheck(problem, facts));
-  // The further problems that block a lock mostly follow from its first one.
-  const reported = problems.filter(
-    ({ kind }, index) => facts.kind !== 'lock' || index === 0 || kind in WARNING_CHECKS,
-  );
-  return reported.map((problem) => {
-    const check = WARNING_CHECKS[problem.kind];
-    return check === undefined
-      ? findingOf('stuck', problem, snapshot.at, stuckData(problem, facts, snapshot))
-      : findingOf(check, { ...problem, severity: 'warning' }, snapshot.at, {
-          name: facts.name,
-          lease: facts.lease,
-        });
+  return assignProblems(facts, diagnosis).flatMap(({ problem, check }) => {
+    if (check === 'stuck')
+      return findingOf(check, problem, snapshot.at, stuckData(problem, facts, snapshot));
+    if (!WARNING_CHECKS.includes(check) || !needsAttention(problem)) return [];
+    const data = { name: facts.name, lease: facts.lease };
+    return findingOf(check, { ...problem, severity: 'warning' }, snapshot.at, data);
   });
-}
-
-function isOfOtherCheck({ kind }: LeaseProblem, facts: Facts): boolean {
-  // `checkLeases` reports every missing session. The lock is also stuck if somebody waits for it.
-  if (kind === 'session-missing') return facts.kind === 'lock' && facts.queue.length === 0;
-  return OF_OTHER_CHECKS.includes(kind);
 }
 
 function stuckData(

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
-import type { DoctorFlags } from '../../admin/doctor/diagnose.ts';
+import type { DoctorFlags } from '../../admin/doctor/context.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 
 const MANUAL = `
