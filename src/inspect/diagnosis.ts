@@ -12,6 +12,7 @@ import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import { deadlocksIn } from './deadlocks.ts';
 import type { Facts, LockFacts } from './facts.ts';
 import { observeLock } from './observe-lock.ts';
+import type { Restarts } from './restarts.ts';
 import type { Snapshot } from './snapshot.ts';
 import type { DeadlockView, LeaseNames } from './views.ts';
 
@@ -33,13 +34,12 @@ export type LeaseProblem =
 /** Runs the functions of `diagnosis` on a snapshot. The problems of Pods are in `snapshot.podLocks`. */
 export class Diagnosis {
   readonly snapshot: Snapshot;
-  readonly #restarted: ReadonlySet<string> | undefined;
+  readonly #restarts: Restarts | undefined;
   #deadlocks: readonly Deadlock[] | undefined;
 
-  /** @param restarted - sessions whose container has restarted */
-  constructor(snapshot: Snapshot, restarted?: ReadonlySet<string>) {
+  constructor(snapshot: Snapshot, restarts?: Restarts) {
     this.snapshot = snapshot;
-    this.#restarted = restarted;
+    this.#restarts = restarts;
   }
 
   get deadlocks(): readonly Deadlock[] {
@@ -67,7 +67,7 @@ export class Diagnosis {
   /** The problems of a lock. Omits a mere symptom if a deadlock or a problem of a Pod is its cause. */
   ofLock(facts: LockFacts): LockProblem[] {
     const { snapshot } = this;
-    return diagnoseLock(observeLock(snapshot, facts, this.#restarted), snapshot.at).filter(
+    return diagnoseLock(observeLock(snapshot, facts, this.#restarts), snapshot.at).filter(
       (problem) => !this.#isExplained(facts, problem),
     );
   }

@@ -4,17 +4,14 @@ import type { ObservedEntry, ObservedLock } from '../diagnosis/locks/observed-lo
 import { REACTION_MS } from '../diagnosis/locks/stall.ts';
 import type { Entry } from '../protocol/entry.ts';
 import type { LockFacts, SessionFacts } from './facts.ts';
+import type { Restarts } from './restarts.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/**
- * Joins a lock with its sessions, as input for the diagnosis.
- *
- * @param restarted - sessions whose container has restarted
- */
+/** Joins a lock with its sessions, as input for the diagnosis. */
 export function observeLock(
   snapshot: Snapshot,
   facts: LockFacts,
-  restarted?: ReadonlySet<string>,
+  restarts?: Restarts,
 ): ObservedLock {
   const { namespace, holders, queue, served } = facts;
   const observe = (entry: Entry): ObservedEntry => {
@@ -22,13 +19,14 @@ export function observeLock(
     const { process, pod, reservation, ttlSeconds: sessionTtl } = view;
     const holder = holderOfEntry(entry, { process, pod, reservation });
     const session = snapshot.sessionOf(namespace, entry);
+    const restart = restarts?.get(entry.session);
     const evidence = session && {
       ...snapshot.evidence(session, sessionTtl),
       isAbandoned: view.void,
-      hasRestarted: restarted?.has(session.lease) ?? false,
+      restart,
     };
     const state = holderState(holder, evidence);
-    return { ...entry, holder, state, renewedAt: session?.renewedAt, sessionTtl };
+    return { ...entry, holder, state, restart, renewedAt: session?.renewedAt, sessionTtl };
   };
   const changes = [facts.grantedAt, queue[0]?.since, ...holders.map(({ since }) => since)].filter(
     (time) => time !== undefined,

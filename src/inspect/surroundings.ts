@@ -3,15 +3,13 @@ import type { Wire } from '../protocol/wire.ts';
 import { isMissing } from '../kube/outcome.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import type { Transport } from '../kube/transport/transport.ts';
-import type { SessionFacts } from './facts.ts';
 import type { EventView } from './views.ts';
 
 /**
  * Timeout for reading the Events and Pods related to a Lease. It is short, because these reads are optional and must
  * not keep the user waiting.
  */
-
-const DEADLINE_MS = 3_000;
+export const DEADLINE_MS = 3_000;
 const MAX_EVENTS = 100;
 
 type KubernetesEvent = Wire<CoreV1Event>;
@@ -85,16 +83,12 @@ type KubernetesPod = Wire<V1Pod>;
 
 export interface PodInfo {
   readonly node: string | undefined;
-  /**
-   * The start time of each running container, by container name. Times come from the node's clock, in milliseconds
-   * since the epoch.
-   */
-  readonly startedAt: ReadonlyMap<string, number>;
+  readonly object: KubernetesPod;
 }
 
 /** Reads these Pods, and omits those that cannot be read. Sends one GET for each; needs `get` on pods. */
 export async function readPods(
-  transport: Transport,
+  transport: Requests,
   namespace: string,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, PodInfo>> {
@@ -107,43 +101,8 @@ export async function readPods(
         deadline: DEADLINE_MS,
       });
       if (outcome.kind !== 'done') return;
-      const { spec, status } = outcome.body;
-      const startedAt = (status?.containerStatuses ?? []).map(
-        (one) => [one.name, Date.parse(one.state?.running?.startedAt ?? '')] as const,
-      );
-      pods.set(name, { node: spec?.nodeName, startedAt: new Map(startedAt) });
+      pods.set(name, { node: outcome.body.spec?.nodeName, object: outcome.body });
     }),
   );
   return pods;
-}
-
-/** Tolerance for clock skew between nodes and API servers. */
-const CLOCK_SKEW_MS = 2_000;
-
-/**
- * Whether the session's container has restarted since the session began. A restart proves that the session's process
- * has exited.
- */
-export function hasRestarted(
-  { startedAt: began, container }: Pick<SessionFacts, 'startedAt' | 'container'>,
-  { startedAt }: PodInfo,
-): boolean {
-  if (began === undefined) return false;
-  const all = container === undefined ? [...startedAt.values()] : [startedAt.get(container) ?? NaN];
-  return all.length > 0 && all.every((moment) => moment > began + CLOCK_SKEW_MS);
-}
-
-/** The names of the sessions whose container has restarted. Sessions whose Pod cannot be read are omitted. */
-export async function restartedSessions(
-  transport: Transport,
-  sessions: readonly SessionFacts[],
-): Promise<ReadonlySet<string>> {
-  const ended = await Promise.all(
-    sessions.map(async (session) => {
-      const { namespace, pod = '' } = session;
-      const now = pod === '' ? undefined : (await readPods(transport, namespace, [pod])).get(pod);
-      return now && hasRestarted(session, now) ? [session.lease] : [];
-    }),
-  );
-  return new Set(ended.flat());
 }

@@ -1,9 +1,9 @@
 import { remedyText, type Problem } from '../../diagnosis/problem.ts';
 import { Diagnosis } from '../../inspect/diagnosis.ts';
-import type { Facts } from '../../inspect/facts.ts';
 import { readBlockedRetries, readSkippedRuns } from '../../inspect/job-lock-problems.ts';
+import { restartsIn } from '../../inspect/restarts.ts';
 import { withoutLease } from '../../inspect/served.ts';
-import { hasRestarted, readPods } from '../../inspect/surroundings.ts';
+import { readPods, type PodInfo } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { description } from '../output/description.ts';
@@ -30,13 +30,6 @@ export async function describeLease(
     readPods(cluster.transport, cluster.namespace, podsOf(view)),
   ]);
   const nodes = new Map([...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : [])));
-  const restarted = snapshot.facts
-    .filter((one) => one.kind === 'session')
-    .filter((session) => {
-      const pod = pods.get(session.pod ?? '');
-      return pod !== undefined && hasRestarted(session, pod);
-    });
-  const diagnosis = new Diagnosis(snapshot, new Set(restarted.map(({ lease }) => lease)));
   const events = all?.slice(-MAX_EVENTS);
   await printLines(
     output === 'json'
@@ -50,19 +43,21 @@ export async function describeLease(
           nodes,
           events,
           at,
-          problems: await readProblems(cluster, diagnosis, facts),
+          problems: await readProblems(cluster, found, pods),
         }),
   );
 }
 
 async function readProblems(
   { transport, namespace }: Cluster,
-  diagnosis: Diagnosis,
-  facts: Facts,
+  { snapshot, facts }: FoundLock,
+  pods: ReadonlyMap<string, PodInfo>,
 ): Promise<Problem[]> {
-  const problems = diagnosis.of(facts);
+  const holders = facts.kind === 'lock' ? facts.holders : [];
+  const sessions = holders.flatMap((entry) => snapshot.sessionOf(namespace, entry) ?? []);
+  const problems = new Diagnosis(snapshot, await restartsIn(transport, sessions, pods)).of(facts);
   if (facts.kind !== 'lock' || facts.served) return problems;
-  const { podLocks, at } = diagnosis.snapshot;
+  const { podLocks, at } = snapshot;
   const state = podLocks.stateOf(facts);
   const [retries, skips] = await Promise.all([
     readBlockedRetries(transport, state ? [state] : [], at),

@@ -2,14 +2,15 @@ import { holderName } from '../../diagnosis/holder/name.ts';
 import { revokeSession } from '../../diagnosis/remedies.ts';
 import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
+import type { Restarts } from '../../inspect/restarts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { findingOf, type Finding } from './finding.ts';
 import { assignProblems } from './problem-checks.ts';
 
 /** Lists the reservations, because they never expire. One that has stalled a queue is a warning. */
-export function checkReservations(snapshot: Snapshot, restarted?: ReadonlySet<string>): Finding[] {
-  const diagnosis = new Diagnosis(snapshot, restarted);
+export function checkReservations(snapshot: Snapshot, restarts?: Restarts): Finding[] {
+  const diagnosis = new Diagnosis(snapshot, restarts);
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind === 'session') return leftOver(facts, snapshot);
     return facts.kind === 'lock' ? reservations(facts, diagnosis) : [];

@@ -1,6 +1,7 @@
 import { needsAttention } from '../../diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../inspect/diagnosis.ts';
 import type { Facts } from '../../inspect/facts.ts';
+import type { Restarts } from '../../inspect/restarts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { findingOf, type Finding } from './finding.ts';
 import { assignProblems, type ProblemCheck } from './problem-checks.ts';
@@ -18,14 +19,9 @@ const WARNING_CHECKS: readonly ProblemCheck[] = [
  * Reports the locks, elections and jobs that make no progress, and any other problem of a Lease that needs attention.
  *
  * @param isBlocked - whether another check has already found a blocked lock
- * @param restarted - sessions whose container has restarted, which proves that their process has exited
  */
-export function checkStuck(
-  snapshot: Snapshot,
-  isBlocked = false,
-  restarted?: ReadonlySet<string>,
-): Finding[] {
-  const diagnosis = new Diagnosis(snapshot, restarted);
+export function checkStuck(snapshot: Snapshot, isBlocked = false, restarts?: Restarts): Finding[] {
+  const diagnosis = new Diagnosis(snapshot, restarts);
   const all = snapshot.withoutInternalLocks(snapshot.facts);
   const findings = all.flatMap((facts) => findingsOf(facts, diagnosis));
   const isStuck = isBlocked || findings.some(({ check }) => check === 'stuck');

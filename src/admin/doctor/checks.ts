@@ -62,10 +62,10 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
       { run: podLocks },
       { run: ({ cluster, snapshot }) => checkLostNodes(cluster.transport, snapshot) },
       {
-        run: ({ snapshot, restarted }, reported) =>
-          checkStuck(snapshot, reported.some(blocksLock), restarted),
+        run: ({ snapshot, restarts }, reported) =>
+          checkStuck(snapshot, reported.some(blocksLock), restarts),
       },
-      { run: ({ snapshot, restarted }) => checkReservations(snapshot, restarted) },
+      { run: ({ snapshot, restarts }) => checkReservations(snapshot, restarts) },
       {
         run: ({ flags, namespace, snapshot }) =>
           checkLockServers({ ...flags, namespace }, snapshot),

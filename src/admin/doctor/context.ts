@@ -3,8 +3,8 @@ import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { readBlockedRetries, type JobLockProblem } from '../../inspect/job-lock-problems.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { blockingSessions } from '../../inspect/observe-lock.ts';
+import { readRestarts, type Restarts } from '../../inspect/restarts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { restartedSessions } from '../../inspect/surroundings.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { pause } from '../../util/clock.ts';
 import { checkGuard } from './check-guard.ts';
@@ -51,7 +51,7 @@ export interface NamespaceContext extends Leases, Pick<DoctorContext, 'cluster' 
   readonly namespace: string;
   readonly operator: Finding;
   readonly blockedRetries: readonly JobLockProblem[];
-  readonly restarted: ReadonlySet<string>;
+  readonly restarts: Restarts;
 }
 
 export function doctorContext(cluster: Cluster, flags: DoctorFlags, ttl: number): DoctorContext {
@@ -84,7 +84,7 @@ export async function namespaceContext(
     evidence: (await leases()).evidence,
     operator: await operator(),
     blockedRetries: await readBlockedRetries(transport, snapshot.podLocks.locks, snapshot.at),
-    restarted: await restartedSessions(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
+    restarts: await readRestarts(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
   };
 }
 

@@ -1,5 +1,6 @@
 import { holderOf, runsClient, type ProcessHolder } from '../../diagnosis/holder/holder.ts';
 import { processName } from '../../diagnosis/holder/name.ts';
+import { readRestarts } from '../../inspect/restarts.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
@@ -7,7 +8,6 @@ import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { restartedSessions } from '../../inspect/surroundings.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import { deleteLockingPod, deletePod } from './actions.ts';
@@ -199,8 +199,7 @@ async function whyProbablyDead(
   const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
   const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
   if (isMissing(read)) return `Pod ${pod} is gone.`;
-  const restarted = await restartedSessions(transport, [session]);
-  return restarted.has(session.lease)
-    ? `The process has exited: the container in Pod ${pod} was restarted.`
-    : undefined;
+  const restart = (await readRestarts(transport, [session])).get(session.lease);
+  if (!restart) return undefined;
+  return `The process has ${restart === 'proven' ? '' : 'probably '}exited: the container in Pod ${pod} was restarted.`;
 }

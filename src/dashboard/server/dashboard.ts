@@ -182,7 +182,7 @@ export class Dashboard implements Handlers {
       subject,
       this.#feed.history.of(subject),
       query,
-      this.#feed.restarted,
+      this.#feed.restarts,
     );
     if (subject.kind === 'served') {
       const { view, served, advice = [] } = await this.#servers.page(subject);

@@ -1,3 +1,4 @@
+import type { Restarts } from '../../inspect/restarts.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { needsLogin } from '../../kube/status-error.ts';
 import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
@@ -189,8 +190,7 @@ export class Feed {
     return this.#podContext.pods.get(keyOf(subject));
   }
 
-  /** Sessions whose container has restarted. */
-  get restarted(): ReadonlySet<string> {
-    return this.#podContext.restarted;
+  get restarts(): Restarts {
+    return this.#podContext.restarts;
   }
 }

@@ -1,3 +1,4 @@
+import type { Restarts } from '../../inspect/restarts.ts';
 import { unlessThrown } from '../../util/errors.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
@@ -30,9 +31,9 @@ export function pageOf(
   subject: Subject,
   history: readonly Change[],
   query = FIRST_QUEUE_PAGE,
-  restarted?: ReadonlySet<string>,
+  restarts?: Restarts,
 ): Page {
-  const diagnosis = new Diagnosis(snapshot, restarted);
+  const diagnosis = new Diagnosis(snapshot, restarts);
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
   const deadlock = facts?.kind === 'lock' ? diagnosis.deadlockOf(facts)?.cycle : undefined;

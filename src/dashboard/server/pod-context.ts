@@ -1,9 +1,10 @@
 import { podsIn, type Deployment, type Pod } from '../../diagnosis/server-pods.ts';
+import { readRestarts, type Restarts } from '../../inspect/restarts.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { HOLDER_PREFIX, parseRecord } from '../../protocol/record.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { eventsOf, readPods, restartedSessions } from '../../inspect/surroundings.ts';
+import { eventsOf, readPods } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import { collectionPath } from '../../kube/lease/lease-list.ts';
 import { blockingSessions } from '../../inspect/observe-lock.ts';
@@ -28,8 +29,7 @@ const MAX_PODS_PER_SERVICE = 100;
 
 /** Information that complements the Leases, mostly from Pods. */
 export interface PodContext {
-  /** Sessions whose container has restarted, which proves that their process has exited. */
-  readonly restarted: ReadonlySet<string>;
+  readonly restarts: Restarts;
   /** For each lock, the holder annotations that cannot be parsed. */
   readonly damage: ReadonlyMap<string, readonly UnreadableEntry[]>;
   /** The Pod status of each lock server. */
@@ -37,7 +37,7 @@ export interface PodContext {
 }
 
 export const EMPTY_POD_CONTEXT: PodContext = {
-  restarted: new Set(),
+  restarts: new Map(),
   damage: new Map(),
   pods: new Map(),
 };
@@ -47,9 +47,9 @@ export async function readPodContext(
   transport: Transport,
   snapshot: Snapshot,
 ): Promise<PodContext> {
-  const [pods, restarted] = await Promise.all([
+  const [pods, restarts] = await Promise.all([
     servicePods(transport, snapshot),
-    restartedSessions(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
+    readRestarts(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
   ]);
   const damaged = snapshot.facts
     .filter((one) => one.kind === 'lock')
@@ -60,7 +60,7 @@ export async function readPodContext(
     const subject = { kind, namespace, lease };
     damage.set(keyOf(subject), await readUnreadableEntries(transport, subject));
   }
-  return { pods, restarted, damage };
+  return { pods, restarts, damage };
 }
 
 /**

@@ -44,7 +44,7 @@ const MAX_SKIPPED = 1_000;
 
 /** Lists the most important problem of each Lease, sorted by severity and then newest first. */
 export function findProblems(snapshot: Snapshot, podContext: PodContext): Problem[] {
-  const diagnosis = new Diagnosis(snapshot, podContext.restarted);
+  const diagnosis = new Diagnosis(snapshot, podContext.restarts);
   const others = snapshot
     .withoutInternalLocks(snapshot.facts)
     .flatMap((facts) => problemsOf(facts, diagnosis, podContext));

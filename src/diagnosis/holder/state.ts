@@ -1,10 +1,11 @@
 import type { Holder } from './holder.ts';
+import type { Restart } from './restart.ts';
 
 /**
  * What a viewer can tell about a holder or waiter. No client acts on it: see `session/liveness` for that.
  *
  * - `silent`: has missed a renewal. `overdue`: has not renewed for its TTL.
- * - `restarted`: its container has restarted.
+ * - `restarted`: has ended with a restart of its container, at least probably.
  * - `abandoned`: the process has given up this attempt.
  */
 export type HolderState =
@@ -19,7 +20,7 @@ export interface SessionEvidence {
   readonly ttlMs: number;
   /** Whether the session lists the holder's attempt as abandoned. */
   readonly isAbandoned?: boolean;
-  readonly hasRestarted?: boolean;
+  readonly restart?: Restart | undefined;
 }
 
 /** @param session - undefined if the session does not exist */
@@ -29,7 +30,7 @@ export function holderState(holder: Holder, session: SessionEvidence | undefined
   switch (holder.kind) {
     case 'process':
       if (!session) return 'missing';
-      return session.hasRestarted ? 'restarted' : renewalState(session);
+      return session.restart ? 'restarted' : renewalState(session);
     case 'pod':
       // A Pod keeps its entry across restarts of its containers, and even if its session is missing.
       return 'live';

@@ -67,7 +67,11 @@ export function holderProblem(
   return { ...base, severity: isNotable ? 'warning' : 'info', until, remedy };
 }
 
-function symptom(state: NotLive, { renewedAt, lockDelay }: ObservedEntry, now: number): string {
+function symptom(
+  state: NotLive,
+  { renewedAt, lockDelay, restart }: ObservedEntry,
+  now: number,
+): string {
   const renewal =
     renewedAt === undefined
       ? 'it never renewed'
@@ -78,7 +82,7 @@ function symptom(state: NotLive, { renewedAt, lockDelay }: ObservedEntry, now: n
     case 'overdue':
       return `and has probably ended: ${renewal}${delay}`;
     case 'restarted':
-      return `and has ended: its container was restarted${delay}`;
+      return `and has ${restart === 'proven' ? '' : 'probably '}ended: its container was restarted${delay}`;
     case 'revoked':
       return `but its session was revoked${delay}`;
     case 'missing':

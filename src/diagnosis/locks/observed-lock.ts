@@ -4,11 +4,13 @@ import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import type { Holder } from '../holder/holder.ts';
 import { holderName } from '../holder/name.ts';
+import type { Restart } from '../holder/restart.ts';
 import type { HolderState } from '../holder/state.ts';
 
 export interface ObservedEntry extends Entry {
   readonly holder: Holder<EntryPod>;
   readonly state: HolderState;
+  readonly restart: Restart | undefined;
   readonly renewedAt: number | undefined;
   /** The TTL after which waiters revoke the session: the longer one of the entry's and the session's. */
   readonly sessionTtl: number;

@@ -275,7 +275,7 @@ describe('the check for stuck objects', () => {
   it('reports a holder whose container has restarted', () => {
     const snapshot = snapshotOf(...SESSIONS, waited(100, 90));
     expect(blockingSessions(snapshot)).toMatchObject([{ lease: 'a-1' }]);
-    expect(checkStuck(snapshot, false, new Set(['a-1']))).toMatchObject([
+    expect(checkStuck(snapshot, false, new Map([['a-1', 'proven']]))).toMatchObject([
       { message: containing('has ended: its container was restarted') },
     ]);
   });

@@ -135,7 +135,9 @@ export function described(
   restarted: readonly string[] = [],
 ): string[] {
   if (!facts) throw new Error('the snapshot is empty');
-  const problems = new Diagnosis(snapshot, new Set(restarted)).of(facts);
+  const problems = new Diagnosis(snapshot, new Map(restarted.map((name) => [name, 'proven']))).of(
+    facts,
+  );
   return [
     ...description(snapshot.view(facts), {
       nodes: new Map(),

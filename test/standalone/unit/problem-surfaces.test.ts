@@ -160,9 +160,9 @@ const DOWNGRADED: readonly Kind[] = ['barrier-broken'];
 describe.each(Object.entries(CASES) as [Kind, Lease[]][])('the problem %s', (kind, leases) => {
   const snapshot = snapshotOf(...leases);
   const facts = must(snapshot.facts[0]);
-  const restarted = new Set([RESTARTED]);
+  const restarts = new Map([[RESTARTED, 'proven' as const]]);
   const diagnosed = (): LeaseProblem =>
-    must(new Diagnosis(snapshot, restarted).of(facts).find((one) => one.kind === kind));
+    must(new Diagnosis(snapshot, restarts).of(facts).find((one) => one.kind === kind));
 
   it('appears in describe', () => {
     expect(needsAttention(diagnosed())).toBe(!HARMLESS.includes(kind));
@@ -177,7 +177,7 @@ describe.each(Object.entries(CASES) as [Kind, Lease[]][])('the problem %s', (kin
       ...checkDeadlocks(snapshot),
       ...checkLeases(snapshot),
       ...checkReservations(snapshot),
-      ...checkStuck(snapshot, false, restarted),
+      ...checkStuck(snapshot, false, restarts),
       // Without a kubeconfig, the check only reads the Leases.
       ...(await checkLockServers({ kubeconfig: '/nonexistent' }, snapshot)),
     ].filter((one) => one.remedy === remedyText(remedy, commandText));
@@ -187,7 +187,7 @@ describe.each(Object.entries(CASES) as [Kind, Lease[]][])('the problem %s', (kin
   });
 
   it('appears once in the dashboard if it needs attention', () => {
-    const listed = findProblems(snapshot, { ...EMPTY_POD_CONTEXT, restarted }).filter(
+    const listed = findProblems(snapshot, { ...EMPTY_POD_CONTEXT, restarts }).filter(
       (one) => one.lease === facts.lease || one.locks,
     );
     const tone = diagnosed().severity === 'bad' ? 'bad' : 'warn';

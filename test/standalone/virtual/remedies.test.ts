@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { Restart } from '../../../src/diagnosis/holder/restart.ts';
 import type { Problem, RemedyStep } from '../../../src/diagnosis/problem.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { factsOf } from '../../../src/inspect/facts.ts';
@@ -20,12 +21,12 @@ const DELAYED = { mode: 'exclusive', lockDelay: 600 } as const;
 
 // The world fails a test as soon as two processes hold the lock.
 let world: World;
-let restarted: Set<string>;
+let restarted: Map<string, Restart>;
 let granted: string[];
 
 beforeEach(() => {
   world = new World();
-  restarted = new Set();
+  restarted = new Map();
   granted = [];
   for (const name of ['a', 'b', 'c']) {
     world.process(name, {
@@ -82,7 +83,7 @@ describe.each<[string, HoldSpec | undefined, () => unknown]>([
   ['session-silent', undefined, () => world.time.advance(0.6 * TTL)],
   ['session-silent', DELAYED, () => world.time.advance(0.6 * TTL)],
   ['session-overdue', undefined, () => world.time.advance(2 * TTL)],
-  ['session-restarted', undefined, () => restarted.add(sessionName('a'))],
+  ['session-restarted', undefined, () => restarted.set(sessionName('a'), 'probable')],
   ['session-missing', undefined, () => deleteSessions(world, world.a)],
   ['session-revoked', DELAYED, () => revokeByHand('a')],
 ])('the problem %s of a crashed holder with the options %j', (kind, spec, arrange) => {

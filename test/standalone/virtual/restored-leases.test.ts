@@ -190,7 +190,7 @@ test("the copy of an election does not get the original's leader labelled", asyn
 async function describeAll(namespace: string): Promise<string> {
   const { requests, host } = world.process('person', '');
   const { snapshot } = await soon(listSnapshot(requests, host, { namespace }));
-  const diagnosis = new Diagnosis(snapshot, new Set());
+  const diagnosis = new Diagnosis(snapshot);
   const context = { nodes: new Map(), events: [], at: snapshot.at };
   return snapshot.facts
     .flatMap((one) => [

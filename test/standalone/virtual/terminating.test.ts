@@ -81,7 +81,7 @@ describe.each([
   it('does not pass to a waiting process, and the diagnosis says why', async () => {
     const { waiting } = await releaseTo(b);
     const facts = factsOf(record().lease);
-    const [problem] = new Diagnosis(new Snapshot([facts], 0), new Set()).of(facts);
+    const [problem] = new Diagnosis(new Snapshot([facts], 0)).of(facts);
     expect(problem?.kind).toBe('lock-terminating');
     await expectWait(waiting);
   });
