@@ -29,10 +29,3 @@ export function unreserveCommand(
 ): Command {
   return ['leasehold', 'unreserve', lock, '--owner', owner, '-n', namespace];
 }
-
-export function endReservation(reservation: Reservation, namespace: string): Required<RemedyStep> {
-  return {
-    text: `if ${reservation.owner} has finished, end the reservation`,
-    command: unreserveCommand(reservation, namespace),
-  };
-}

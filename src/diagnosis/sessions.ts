@@ -1,3 +1,4 @@
+import type { ReservedSession } from '../protocol/edited-reservation.ts';
 import type { Problem } from './problem.ts';
 import { revokeSession } from './remedies.ts';
 
@@ -7,6 +8,7 @@ interface ObservedSession {
   /** Undefined if the session was revoked. */
   readonly process: string | undefined;
   readonly lockingPod: string | undefined;
+  readonly reserved: ReservedSession | undefined;
   readonly startedAt: number | undefined;
   readonly renewedAt: number | undefined;
   readonly ttlSeconds: number;
@@ -18,6 +20,8 @@ export function diagnoseSession(session: ObservedSession, now: number): SessionP
   const { namespace, lease, process, ttlSeconds } = session;
   // Nobody renews the session of a Pod lock, and the operator deletes it.
   if (session.lockingPod !== undefined) return [];
+  // Nobody renews that of a reservation either. Its lock has the problem if it expires.
+  if (session.reserved && process !== undefined) return [];
   const since = session.renewedAt ?? session.startedAt;
   // Compares whole seconds, like `leasehold ls`.
   const silentSeconds = Math.floor((now - (since ?? 0)) / 1_000);

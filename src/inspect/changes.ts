@@ -287,7 +287,7 @@ export class ChangeTracker {
     const session = this.#sessionOf(lock, entry);
     if (session?.voided.has(entry.id)) return 'void';
     // A revocation is the normal end of a reservation.
-    if (session?.reservation) return undefined;
+    if (session?.reserved) return undefined;
     if (session && session.process === undefined) return 'session revoked';
     if (!session && !this.#isAfterGap && !podOfEntry(entry)) return 'session missing';
     return undefined;

@@ -1,3 +1,4 @@
+import { reservedSession } from '../protocol/edited-reservation.ts';
 import {
   hasTerms,
   isFree,
@@ -33,7 +34,7 @@ import { SERVER_ROLE, serviceNames } from '../lock-server/server/service-names.t
 import type { LeaseNames } from './views.ts';
 import { silentAfter, timingOf } from '../protocol/renewal-timing.ts';
 import { unlabelledKind, type StoredKind } from '../protocol/lost-label.ts';
-import { reservationOf } from '../protocol/reservation.ts';
+import { reservationOf, wasConverted } from '../protocol/reservation.ts';
 
 /**
  * The fields of a Lease that are needed for display. The rest is dropped, because there may be ten thousand Leases.
@@ -97,7 +98,7 @@ const API_SERVER_LABEL = 'apiserver.kubernetes.io/identity';
 export function factsOf(lease: Lease): Facts {
   const { namespace = '', name, uid = '', annotations } = lease.metadata;
   const identified = { namespace, lease: name, name: annotations?.[NAME_ANNOTATION] || name, uid };
-  if (isSession(lease)) return sessionFacts(lease, identified);
+  if (isSession(lease) || isUnlabelledReservation(lease)) return sessionFacts(lease, identified);
   if (isLock(lease)) return lockFacts(lease, identified);
   if (isSchedule(lease)) return scheduleFacts(lease, identified);
   if (isState(lease)) return stateFacts(lease, identified);
@@ -109,6 +110,11 @@ export function factsOf(lease: Lease): Facts {
   const identity = unlabelled ? { ...identified, unlabelled } : identified;
   if (description === undefined) return electionFacts(lease, identity);
   return otherFacts(lease, identity, description);
+}
+
+/** Waiters never free the lock of such a session, so it must not appear to be missing. */
+function isUnlabelledReservation(lease: Lease): boolean {
+  return lease.metadata.labels?.[ROLE_LABEL] === undefined && wasConverted(lease);
 }
 
 function isLock(lease: Lease): boolean {
@@ -227,6 +233,8 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     /** The uid of the Pod for which the operator has created the session. Nobody renews such a session. */
     lockingPod: metadata.labels?.[LOCKING_POD_LABEL],
     reservation: reservationOf(lease),
+    /** Unlike `reservation`, this is also set after an edit. */
+    reserved: reservedSession(lease),
     container: metadata.annotations?.[CONTAINER_ANNOTATION],
     startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),

@@ -1,3 +1,4 @@
+import type { EditedReservation } from '../protocol/edited-reservation.ts';
 import type { Metadata } from '../protocol/metadata.ts';
 import type { Reservation } from '../protocol/reservation.ts';
 import type { LockPodsView, PodLockView } from './pod-locks.ts';
@@ -46,6 +47,7 @@ export interface EntryView {
   readonly pod: string | null;
   readonly podLock: PodLockView | null;
   readonly reservation?: Reservation;
+  readonly editedReservation?: EditedReservation;
   readonly mode: string;
   readonly permits: number | null;
   readonly statedPermits: number | null;
@@ -95,7 +97,7 @@ export interface LockView extends LeaseNames {
   /** The sessions of unreadable holders, guessed from their attempt ids. Omits holders that match no session. */
   readonly probableHolders: readonly Pick<
     EntryView,
-    'attempt' | 'session' | 'sessionState' | 'process' | 'pod' | 'reservation'
+    'attempt' | 'session' | 'sessionState' | 'process' | 'pod' | 'reservation' | 'editedReservation'
   >[];
   readonly pods: LockPodsView | null;
   /** The lock server that keeps the lock. */

@@ -14,10 +14,10 @@ export function observeLock(
   restarts?: Restarts,
 ): ObservedLock {
   const { namespace, holders, queue, served } = facts;
-  const observe = (entry: Entry): ObservedEntry => {
-    const view = snapshot.entry(namespace, entry, undefined);
-    const { process, pod, reservation, ttlSeconds: sessionTtl } = view;
-    const holder = holderOfEntry(entry, { process, pod, reservation });
+  const observe = (entry: Entry, heldLock?: string): ObservedEntry => {
+    const view = snapshot.entry(namespace, entry, undefined, heldLock);
+    const { process, pod, reservation, editedReservation, ttlSeconds: sessionTtl } = view;
+    const holder = holderOfEntry(entry, { process, pod, reservation, editedReservation });
     const session = snapshot.sessionOf(namespace, entry);
     const restart = restarts?.get(entry.session);
     const evidence = session && {
@@ -34,8 +34,8 @@ export function observeLock(
   return {
     ...facts,
     server: served?.server,
-    holders: holders.map(observe),
-    queue: queue.map(observe),
+    holders: holders.map((entry) => observe(entry, facts.lease)),
+    queue: queue.map((entry) => observe(entry)),
     beyondQueue: served
       ? served.waiting - queue.length
       : snapshot.podLocks.beyondQueue(facts).length,

@@ -1,6 +1,7 @@
 import { holderOfEntry, holderOfSession, type Holder } from '../diagnosis/holder/holder.ts';
 import { holderState, type HolderState, type SessionEvidence } from '../diagnosis/holder/state.ts';
 import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts';
+import { editedReservation, type Hold } from '../protocol/edited-reservation.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { isMember, metadataOf } from '../protocol/metadata.ts';
 import { isPausedFor, limitOf, weightOf } from '../protocol/mode.ts';
@@ -55,6 +56,8 @@ interface SessionLocks {
   /** The names of the locks that the session holds. */
   readonly holds: Set<string>;
   readonly waitsFor: Set<string>;
+  /** A reservation has only one. */
+  firstHold?: Hold;
 }
 
 /**
@@ -81,7 +84,11 @@ export class Snapshot {
       if (fact.kind === 'session') this.#sessions.set(keyOf(fact.namespace, fact.lease), fact);
       if (fact.kind !== 'lock') continue;
       this.#locks.set(keyOf(fact.namespace, fact.lease), fact);
-      for (const entry of fact.holders) this.#sessionLocksOf(fact, entry).holds.add(fact.name);
+      for (const entry of fact.holders) {
+        const roles = this.#sessionLocksOf(fact, entry);
+        roles.holds.add(fact.name);
+        roles.firstHold ??= { entry, lock: fact.lease };
+      }
       for (const entry of fact.queue) this.#sessionLocksOf(fact, entry).waitsFor.add(fact.name);
     }
   }
@@ -171,7 +178,7 @@ export class Snapshot {
       const since = entry.since ?? alone;
       const fence = entry.fence === undefined ? null : String(entry.fence);
       return {
-        ...this.entry(namespace, entry, since),
+        ...this.entry(namespace, entry, since, facts.lease),
         fence,
         fencingToken: served ? fence : this.podLocks.fencingToken(entry),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
@@ -209,7 +216,7 @@ export class Snapshot {
     if (!session) return [];
     const { lease, process = null, pod = null } = session;
     const sessionState = this.#stateOf(session);
-    return [{ attempt, session: lease, sessionState, process, pod, ...reservationField(session) }];
+    return [{ attempt, session: lease, sessionState, process, pod, ...reservationFields(session) }];
   }
 
   #queue(namespace: string, entries: readonly Entry[]): WaiterView[] {
@@ -219,11 +226,14 @@ export class Snapshot {
     }));
   }
 
-  entry(namespace: string, entry: Entry, since: number | undefined): EntryView {
+  /** @param heldLock - the Lease of the lock, if the entry is one of its holders */
+  entry(namespace: string, entry: Entry, since: number | undefined, heldLock?: string): EntryView {
     const session = this.sessionOf(namespace, entry);
     const ttl = Math.max(entry.ttl, session?.ttlSeconds ?? 0);
     const podLock = this.podLocks.entryView(entry);
-    const holder = holderOfEntry(entry, { reservation: session?.reservation });
+    const hold = heldLock === undefined ? undefined : { entry, lock: heldLock };
+    const reservation = reservationFields(session, hold);
+    const holder = holderOfEntry(entry, reservation);
     const isRenewed = session?.process !== undefined && !podLock;
     const state = holderState(holder, session && this.evidence(session, ttl));
     return {
@@ -237,7 +247,7 @@ export class Snapshot {
       process: podLock?.name ?? session?.process ?? null,
       pod: podLock?.namespace === namespace ? podLock.name : (session?.pod ?? null),
       podLock,
-      ...reservationField(session),
+      ...reservation,
       mode: entry.mode,
       permits: entry.of === undefined ? null : entry.weight,
       statedPermits: entry.of ?? null,
@@ -310,7 +320,7 @@ export class Snapshot {
       process: process ?? null,
       pod: pod ?? null,
       podLock,
-      ...reservationField(facts),
+      ...reservationFields(facts, roles?.firstHold),
       started: rfc3339(facts.startedAt),
       ageSeconds: this.age(facts.startedAt),
       renewed: rfc3339(facts.renewedAt),
@@ -370,9 +380,10 @@ export class Snapshot {
   }
 
   holderOf(session: SessionFacts): Holder {
-    const { namespace, lease, process, pod, lockingPod, reservation } = session;
-    const podLock = lockingPod !== undefined;
-    return holderOfSession({ namespace, lease, process, pod, podLock, reservation });
+    const { namespace, lease, uid, process, pod, lockingPod } = session;
+    const hold = this.#locksBySession.get(sessionKey(namespace, lease, uid))?.firstHold;
+    const owner = { process, pod, ...reservationFields(session, hold) };
+    return holderOfSession({ namespace, lease, podLock: lockingPod !== undefined, ...owner });
   }
 
   #stateOf(session: SessionFacts): SessionView['state'] {
@@ -409,8 +420,14 @@ export class Snapshot {
   }
 }
 
-function reservationField(session: SessionFacts | undefined): Pick<EntryView, 'reservation'> {
-  return session?.reservation ? { reservation: session.reservation } : {};
+function reservationFields(
+  session: SessionFacts | undefined,
+  hold?: Hold,
+): Pick<EntryView, 'reservation' | 'editedReservation'> {
+  if (!session?.reserved) return {};
+  const { reservation, reserved } = session;
+  const edited = editedReservation(reserved, hold);
+  return { ...(reservation && { reservation }), ...(edited && { editedReservation: edited }) };
 }
 
 function lockState(facts: LockFacts, holders: readonly EntryView[]): LockState {

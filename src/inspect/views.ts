@@ -2,6 +2,7 @@
  * The JSON that `ls`, `describe` and `watch` print. The format is stable (see `docs/reference/cli-json.md`), so do not rename a
  * field or change its type.
  */
+import type { EditedReservation } from '../protocol/edited-reservation.ts';
 import type { Metadata } from '../protocol/metadata.ts';
 import type { LastRun, Plan } from '../protocol/schedule.ts';
 import type { Reservation } from '../protocol/reservation.ts';
@@ -62,6 +63,7 @@ export interface SessionView extends LeaseNames {
   /** Whether the operator has created the session for a Pod. `process` is then the Pod's name. */
   readonly podLock: boolean;
   readonly reservation?: Reservation;
+  readonly editedReservation?: EditedReservation;
   readonly started: string | null;
   readonly ageSeconds: number | null;
   readonly renewed: string | null;

@@ -7,10 +7,12 @@ import {
   CHALLENGE_ANNOTATION,
   RESERVATION_LABEL,
   RESERVED_ANNOTATION,
+  ROLE_LABEL,
   TIMING_ANNOTATION,
   type Lease,
 } from './lease.ts';
 import { formatMetadata, metadataOf } from './metadata.ts';
+import { isPodSession } from './pod-lock/entry.ts';
 import { NEVER_EXPIRES } from './record.ts';
 import { nextRenewTime } from './renew-time.ts';
 
@@ -31,12 +33,25 @@ export function isEndless({ spec }: Lease): boolean {
   return spec?.leaseDurationSeconds === NEVER_EXPIRES;
 }
 
-/** Returns what the conversion has stored in a session, even if that session has been revoked since. */
+/** Whether a Lease still shows a conversion, even after an edit. The TTL of a process is never endless. */
+export function wasConverted(lease: Lease): boolean {
+  const { labels, annotations } = lease.metadata;
+  if (annotations?.[RESERVED_ANNOTATION] !== undefined) return true;
+  const isOfProcess = labels?.[ROLE_LABEL] === 'session' && !isPodSession(lease);
+  return isEndless(lease) && (isOfProcess || hasReservationLabel(lease));
+}
+
+/** Returns what the conversion has stored in an intact session, even if that session has been revoked since. */
 export function reservationOf(session: Lease): Reservation | undefined {
-  const text = session.metadata.annotations?.[RESERVED_ANNOTATION];
-  if (text === undefined || !hasReservationLabel(session)) return undefined;
+  if (!hasReservationLabel(session)) return undefined;
   // Somebody has shortened the TTL, so the session expires like any other.
   if (session.spec?.holderIdentity && !isEndless(session)) return undefined;
+  return storedReservation(session);
+}
+
+export function storedReservation({ metadata }: Lease): Reservation | undefined {
+  const text = metadata.annotations?.[RESERVED_ANNOTATION];
+  if (text === undefined) return undefined;
   const { v, lock, owner, reason, fencingToken } =
     unlessThrown(() => objectOf(JSON.parse(text))) ?? {};
   if (v !== 1 || typeof lock !== 'string' || typeof owner !== 'string') return undefined;
@@ -89,6 +104,6 @@ export function checkOwner(owner: string): void {
 }
 
 /** Names the owner and the reason, such as `alice ("demo")`. */
-export function reservedByText({ owner, reason }: Reservation): string {
+export function reservedByText({ owner, reason }: Pick<Reservation, 'owner' | 'reason'>): string {
   return reason === null ? owner : `${owner} (${JSON.stringify(reason)})`;
 }

@@ -10,7 +10,7 @@ import {
   type Lease,
   type OwnerReference,
 } from './lease.ts';
-import { reservationOf } from './reservation.ts';
+import { isEndless, wasConverted } from './reservation.ts';
 import { DEFAULT_TTL_SECONDS } from './validity.ts';
 
 export function newSessionLease(session: {
@@ -74,7 +74,8 @@ export function heartbeat(lease: Lease | undefined, uid: string): string {
 /** Returns the session's Lease in its revoked form, with an empty `holderIdentity`. */
 export function asRevoked(lease: Lease, now: string): Lease {
   // A revoked session is kept for its TTL, which for a reservation would never end.
-  const ttl = reservationOf(lease) && { leaseDurationSeconds: DEFAULT_TTL_SECONDS };
+  const ttl = wasConverted(lease) &&
+    isEndless(lease) && { leaseDurationSeconds: DEFAULT_TTL_SECONDS };
   return {
     ...annotated(lease, { [CHALLENGE_ANNOTATION]: undefined }),
     spec: { ...lease.spec, ...ttl, holderIdentity: '', renewTime: now },

@@ -1,3 +1,4 @@
+import { holderName } from '../../diagnosis/holder/name.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
@@ -18,14 +19,15 @@ import type { SessionState } from '../../session/liveness/session-state.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
 import { podsNotListed } from '../output/pod-lines.ts';
 import {
+  classify,
   findHolder,
   holderIds,
-  releaseHolder,
   notifyHolder,
+  releaseHolder,
   type FoundHolder,
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { entryHolder, isSilent } from '../repair/session-holder.ts';
+import { isSilent } from '../repair/session-holder.ts';
 import {
   nameHint,
   suggestOtherLocations,
@@ -126,6 +128,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
       const held = record ? holderIds(record) : [];
       return {
         record,
+        lease,
         title: name,
         argument: [name],
         deliveryNote:
@@ -140,6 +143,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
         },
         holder: holder && {
           ...holder,
+          owner: classify(holder),
           warning: stealWarning(holder, namespace),
           take: () => take(run.casContext, name, holder),
         },
@@ -168,13 +172,14 @@ function summary(facts: readonly Facts[]): string {
 }
 
 /** Explains what happens if the lock is taken from this holder. */
-function stealWarning({ entry, session }: FoundHolder, namespace: string): string {
+function stealWarning(found: FoundHolder, namespace: string): string {
+  const { entry, session } = found;
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? `, after the lock-delay of ${seconds(delay)}` : '';
     return `The holder's session was revoked. Without a forced release, the next waiter frees the lock automatically${when}.`;
   }
-  const holder = entry && entryHolder(entry, session);
+  const holder = classify(found);
   switch (holder?.kind) {
     case undefined:
     case 'process':
@@ -212,7 +217,9 @@ async function take(
   const { id, entry, session } = holder;
   const released = await releaseHolder(casContext, holder);
   if (released.kind === 'released') {
-    const identity = session && 'identity' in session ? ` of ${session.identity}` : '';
+    const owner = classify(holder);
+    const process = session && 'identity' in session ? ` of ${session.identity}` : '';
+    const identity = owner?.kind === 'reservation' ? ` of ${holderName(owner, 'cause')}` : process;
     const from = `attempt ${id}${entry ? `${identity} (session ${entry.session})` : ''}`;
     const holderAsked = await notifyHolder(casContext, holder);
     return { ...released, result: released.kind, from, holderAsked };

@@ -1,3 +1,6 @@
+import { runsClient, type Holder } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import { pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { checkReason, metadataOf } from '../../protocol/metadata.ts';
@@ -13,7 +16,6 @@ import { partyName, partyText, sessionResult, sessionText } from './session-text
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 import { emptyQueueText } from '../output/pod-lines.ts';
 import { remedyText } from '../../diagnosis/problem.ts';
-import { endReservation } from '../../diagnosis/remedies.ts';
 import { readSession } from '../../session/liveness/session-state.ts';
 
 const RELEASE_TIMEOUT_MS = 5_000;
@@ -47,6 +49,7 @@ async function requestRelease(
   const matching = (lock.record?.holders ?? []).filter(({ id }) => matchesAttempt(id));
   const holders = await withoutReservations(
     run,
+    lock,
     matching.filter((holder) => !podOfEntry(holder)),
   );
   const [pod, ...otherPods] = matching.flatMap((holder) => podOfEntry(holder) ?? []);
@@ -103,16 +106,20 @@ async function requestRelease(
 }
 
 /** Prints the remedy for each reservation among the holders, and returns the others. */
-async function withoutReservations(run: RepairRun, holders: readonly Entry[]): Promise<Entry[]> {
+async function withoutReservations(
+  run: RepairRun,
+  { lease }: HeldLock,
+  holders: readonly Entry[],
+): Promise<Entry[]> {
   const others: Entry[] = [];
   for (const entry of holders) {
     const session =
       statedOwner(entry) === undefined
         ? undefined
         : await readSession(run.casContext, entry.session, entry.sessionUid);
-    const holder = entryHolder(entry, session);
+    const holder = entryHolder({ entry, lock: lease }, session);
     if (holder.kind === 'reservation') {
-      const remedy = remedyText([endReservation(holder, run.namespace)], commandText);
+      const remedy = remedyText(endReservation(holder, run.namespace), commandText);
       run.printError(`a reservation has no program that could receive the request; ${remedy}`);
     } else others.push(entry);
   }
@@ -155,14 +162,15 @@ async function forceRelease(
     run.printError(lock.noHolderMessage);
     return notHeld(lock);
   }
-  const { id, entry, session, warning } = holder;
+  const { id, entry, session, owner, warning } = holder;
   const { queue, served } = record;
   const [first] = queue;
   const waiting = served?.waiting ?? queue.length;
   const others = (served?.holding ?? idsOf(record).length) - 1;
-  const pod = record.holders.flatMap((one) => (one.id === id && podOfEntry(one)) || []).at(0);
+  const pod = owner?.kind === 'pod' ? owner.pod : undefined;
   const process = (session && 'identity' in session && session.identity) || '(unknown)';
-  const identity = pod ? `Pod ${pod.name}` : process;
+  const identity =
+    owner && !runsClient(owner) ? holderName(owner, 'message', pod?.namespace) : process;
   // The record has only the first of the waiting Pods.
   const atLeast = queue.some(podOfEntry) ? 'at least ' : '';
   run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
@@ -182,7 +190,7 @@ async function forceRelease(
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
     run.printError(
-      `nothing was changed: ${pod ? 'a Pod cannot be asked to release a lock' : 'request a release with --ask'}; stealing the lock needs --force`,
+      `nothing was changed: ${alternativeToForce(owner)}; stealing the lock needs --force`,
     );
     await run.report({ result: 'declined' });
     return EXIT.declined;
@@ -220,6 +228,18 @@ async function forceRelease(
     eventWritten,
   });
   return 0;
+}
+
+function alternativeToForce(holder: Holder | undefined): string {
+  switch (holder?.kind) {
+    case undefined:
+    case 'process':
+      return 'request a release with --ask';
+    case 'pod':
+      return 'a Pod cannot be asked to release a lock';
+    case 'reservation':
+      return 'a reservation cannot be asked to release a lock';
+  }
 }
 
 /** Returns the exit code for a lock without a matching holder. Prints hints if the lock does not exist at all. */

@@ -1,4 +1,5 @@
-import { runsClient } from '../../diagnosis/holder/holder.ts';
+import { runsClient, type Holder } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
@@ -50,6 +51,7 @@ interface InspectedSession {
   /** The names of the locks that the session holds. */
   readonly holds: readonly string[];
   readonly waitsFor: readonly string[];
+  readonly holder: Holder;
   /** The Pod that holds or waits by this session. */
   readonly pod: EntryPod | undefined;
 }
@@ -92,6 +94,9 @@ async function inspectSession(
   const involved = await locksOf(run.list, { name, uid });
   const named = (how: 'holds' | 'waits'): string[] =>
     involved.filter((one) => one[how].length > 0).map(({ record }) => nameOf(record.lease));
+  const [hold] = involved.flatMap(({ record, holds }) =>
+    holds.map((entry) => ({ entry, lock: record.lease.metadata.name })),
+  );
   const isAlive = session.state === 'present' && (isObserved ? renewed : !isSilent(session));
   return {
     session,
@@ -100,6 +105,7 @@ async function inspectSession(
     isObserved,
     renewed,
     isAlive,
+    holder: sessionHolder(session, hold),
     holds: named('holds'),
     waitsFor: named('waits'),
     pod: involved.flatMap((one) => [...one.holds, ...one.waits].map(podOfEntry)).at(0),
@@ -176,7 +182,10 @@ function show(run: RepairRun, shown: InspectedSession): void {
   const { session, name, renewed, isAlive, holds, waitsFor } = shown;
   run.line(`Session ${name} in namespace ${run.namespace}`);
   run.facts([
-    ['process', session.identity === '' ? '(revoked)' : session.identity],
+    [
+      shown.holder.kind === 'reservation' ? 'owner' : 'process',
+      session.identity === '' ? '(revoked)' : session.identity,
+    ],
     ['began', session.lease.metadata.creationTimestamp ?? ''],
     ['state', renewed ? 'alive: it renewed just now' : sessionText(session, !isAlive)],
     ['holds', listed(holds, MAX_NAMES)],
@@ -186,12 +195,11 @@ function show(run: RepairRun, shown: InspectedSession): void {
 }
 
 function warning(shown: InspectedSession): string {
-  const { session } = shown;
+  const { session, holder } = shown;
   if (session.state === 'blank') {
     return 'The session is already revoked. This frees its remaining locks.';
   }
   const { namespace = '' } = session.lease.metadata;
-  const holder = sessionHolder(session);
   switch (holder.kind) {
     case 'process':
       return processWarning(shown);
@@ -262,11 +270,14 @@ async function writeEvents(
     locks.map(({ lease }) => nameOf(lease)),
     MAX_NAMES,
   );
+  const holder = sessionHolder(session);
+  const owner =
+    holder.kind === 'reservation' ? holderName(holder, 'cause') : `process ${session.identity}`;
   const written = [
     await run.note(session.lease, {
       type: 'Warning',
       reason: 'SessionRevoked',
-      message: `session ${name}${session.identity ? ` of process ${session.identity}` : ''} was revoked by leasehold revoke; locks freed: ${freed}`,
+      message: `session ${name}${session.identity ? ` of ${owner}` : ''} was revoked by leasehold revoke; locks freed: ${freed}`,
     }),
   ];
   for (const { lease, holders } of written[0] ? locks.slice(0, MAX_NAMES) : []) {

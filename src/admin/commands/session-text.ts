@@ -1,13 +1,14 @@
-import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
-import { holderName } from '../../diagnosis/holder/name.ts';
+import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
+import { holderName, reservationText } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { editText } from '../../protocol/edited-reservation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import { reservedByText, type Reservation } from '../../protocol/reservation.ts';
+import { reservedByText } from '../../protocol/reservation.ts';
 import type { PresentSession, SessionState } from '../../session/liveness/session-state.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
-import { unreserveCommand } from '../../diagnosis/remedies.ts';
 import { isSilent, sessionHolder, stateOf } from '../repair/session-holder.ts';
 
 /** The API server's timestamps have a resolution of one second. */
@@ -25,6 +26,7 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
     case 'missing':
       return 'missing: its Lease was deleted';
     case 'foreign':
+      if (session.reserved) return `a reservation, but ${editText('role-label')}`;
       return 'unknown: the Lease with this name is not a session';
     case 'blank':
       return 'revoked: all processes treat it as dead';
@@ -34,7 +36,8 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
 }
 
 function presentText(session: PresentSession, isLate: boolean): string {
-  switch (sessionHolder(session).kind) {
+  const holder = sessionHolder(session);
+  switch (holder.kind) {
     case 'process': {
       if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
       const [ago, ttl] = [seconds(session.renewedAgo), seconds(session.ttl)];
@@ -43,13 +46,17 @@ function presentText(session: PresentSession, isLate: boolean): string {
     case 'pod':
       return 'belongs to a Pod lock, and does not expire';
     case 'reservation':
-      return 'a reservation, which does not expire';
+      return reservationText(holder);
   }
 }
 
 /** The warning of a repair command that would end a reservation. */
-export function reservationWarning(reservation: Reservation, namespace: string): string {
-  return `WARNING: this ends the reservation of ${reservedByText(reservation)}, who is not notified and may still rely on it. The usual way to end it is: ${commandText(unreserveCommand(reservation, namespace))}`;
+export function reservationWarning(holder: ReservationHolder, namespace: string): string {
+  const warning = `WARNING: this ends the reservation of ${reservedByText(holder)}, who is not notified and may still rely on it.`;
+  const [{ command }] = endReservation(holder, namespace);
+  return command?.[1] === 'unreserve'
+    ? `${warning} The usual way to end it is: ${commandText(command)}`
+    : warning;
 }
 
 export function sessionResult(session: SessionState | undefined): object | undefined {

@@ -1,9 +1,11 @@
+import type { Holder } from '../../diagnosis/holder/holder.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Change, EventView } from '../../inspect/views.ts';
 import type { Facts, LockFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { SessionState } from '../../session/liveness/session-state.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import type { RepairFlags } from './options.ts';
@@ -84,6 +86,8 @@ export interface Viewer {
 export interface HeldLock {
   /** The display name of the lock, including its lock server. */
   readonly title: string;
+  /** The name of the lock's Lease, unless it is on a lock server. */
+  readonly lease?: string;
   /** The command-line arguments that select the lock, including `--server`. */
   readonly argument: readonly string[];
   /** The holders and waiters of the lock. Undefined if it has none. */
@@ -110,6 +114,8 @@ export interface EvictableHolder {
   /** The holder's annotation in the Lease. Undefined if it cannot be parsed. */
   readonly entry: Pick<Entry, 'session'> | undefined;
   readonly session: SessionState | undefined;
+  /** Set for a readable holder of a Lease. A lock server has only processes. */
+  readonly owner?: Holder<EntryPod> | undefined;
   /** Explains to the user the consequences of evicting this holder. */
   readonly warning: string;
   take(): Promise<Taken | NotTaken>;

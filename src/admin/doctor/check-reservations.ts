@@ -1,5 +1,5 @@
 import { holderName } from '../../diagnosis/holder/name.ts';
-import { revokeSession } from '../../diagnosis/remedies.ts';
+import { removeSession } from '../../diagnosis/holder/remedy.ts';
 import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import type { Restarts } from '../../inspect/restarts.ts';
@@ -34,16 +34,18 @@ function leftOver(session: SessionFacts, snapshot: Snapshot): Finding[] {
   const { process, lease, namespace } = session;
   const reservation = snapshot.holderOf(session);
   if (reservation.kind !== 'reservation' || process === undefined) return [];
+  const { lock, owner, edit } = reservation;
   const isHolder = snapshot.session(session).holds.length > 0;
-  if (isHolder || snapshot.lockNamed(namespace, reservation.lock)?.unreadableHolders.length)
+  if (isHolder || (lock && snapshot.lockNamed(namespace, lock)?.unreadableHolders.length))
     return [];
+  const how = edit === 'role-label' ? 'delete it' : 'revoke it, so that the operator deletes it';
   return [
     {
       check: 'reservations',
       level: 'info',
-      message: `session ${lease} is left over from a reservation of ${reservation.owner}: it no longer holds lock ${reservation.lock}, as after a forced release or a restore`,
-      remedy: `revoke it, so that the operator deletes it: ${commandText(revokeSession(lease, namespace).command)}`,
-      data: { lock: reservation.lock, owner: reservation.owner, session: lease },
+      message: `session ${lease} is left over from a reservation of ${owner}: it no longer holds ${lock ? `lock ${lock}` : 'a lock'}, as after a forced release or a restore`,
+      remedy: `${how}: ${commandText(removeSession(reservation, namespace))}`,
+      data: { lock, owner, session: lease },
     },
   ];
 }

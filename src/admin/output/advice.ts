@@ -1,6 +1,6 @@
 import { holderOfSession } from '../../diagnosis/holder/holder.ts';
-import { causeText, type Problem } from '../../diagnosis/problem.ts';
-import { unreserveCommand } from '../../diagnosis/remedies.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { causeText, type Problem, type Remedy } from '../../diagnosis/problem.ts';
 import type { LockPodsView, View } from '../../inspect/views.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
@@ -25,13 +25,14 @@ export function problemsAdvice(problems: readonly Problem[], now: number): Advic
 }
 
 function problemAdvice(problem: Problem, now: number): Advice[] {
-  return [
-    `Cause: ${printable(causeText(problem, now))}.`,
-    ...problem.remedy.flatMap(({ text, command }) => {
-      const sentence = printable(text.charAt(0).toUpperCase() + text.slice(1));
-      return command ? [`${sentence}:`, { command: commandText(command) }] : [`${sentence}.`];
-    }),
-  ];
+  return [`Cause: ${printable(causeText(problem, now))}.`, ...remedyAdvice(problem.remedy)];
+}
+
+function remedyAdvice(remedy: Remedy): Advice[] {
+  return remedy.flatMap(({ text, command }) => {
+    const sentence = printable(text.charAt(0).toUpperCase() + text.slice(1));
+    return command ? [`${sentence}:`, { command: commandText(command) }] : [`${sentence}.`];
+  });
 }
 
 /** What the user can do with an object, regardless of its problems. */
@@ -47,8 +48,7 @@ function hints(view: View): Advice[] {
   if (view.kind === 'Session' && view.holds.length > 0) {
     const holder = holderOfSession(view);
     if (holder.kind !== 'reservation') return [];
-    const command = commandText(unreserveCommand(holder, namespace));
-    return ['If its owner has finished, end the reservation:', { command }];
+    return remedyAdvice(endReservation(holder, namespace));
   }
   if (view.kind === 'LockServer' && view.state === 'serving') {
     return [

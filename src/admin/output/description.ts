@@ -1,7 +1,12 @@
-import { holderOf, holderOfSession } from '../../diagnosis/holder/holder.ts';
+import {
+  holderOf,
+  holderOfSession,
+  type ReservationHolder,
+} from '../../diagnosis/holder/holder.ts';
+import { reservationText } from '../../diagnosis/holder/name.ts';
 import type { Problem } from '../../diagnosis/problem.ts';
+import { editText } from '../../protocol/edited-reservation.ts';
 import type { TermEnding } from '../../protocol/last-term.ts';
-import type { Reservation } from '../../protocol/reservation.ts';
 import type {
   ElectionView,
   EntryView,
@@ -201,9 +206,8 @@ function holderFields(view: HolderView, namespace: string, context: DescribeCont
     case 'reservation':
       return {
         owner: [title, ...reservationFields(holder, '  ')],
-        session:
-          view.sessionState === 'live' ? 'a reservation, which does not expire' : sessionText(view),
-        fence: holder.fencingToken,
+        session: view.sessionState === 'blank' ? sessionText(view) : reservationText(holder),
+        fence: holder.fencingToken ?? view.fencingToken,
       };
   }
 }
@@ -228,7 +232,7 @@ function holdersFields(view: LockView): Field[] {
   ];
 }
 
-function reservationFields({ owner, reason }: Reservation, indent = ''): Field[] {
+function reservationFields({ owner, reason }: ReservationHolder, indent = ''): Field[] {
   return [
     [`${indent}Owner`, printable(owner)],
     [`${indent}Reason`, formatIfSet(reason, printable)],
@@ -360,11 +364,12 @@ function sessionFields(view: SessionView, context: DescribeContext): Field[] {
     ['Namespace', view.namespace],
     ['State', coloured(view.state)],
   ];
-  if (holder.kind === 'reservation' && view.state === 'live') {
+  if (holder.kind === 'reservation' && view.state !== 'blank') {
     return [
       ...common,
       ...reservationFields(holder),
       ['Reserved', agoText(view.renewedAgoSeconds, view.renewed)],
+      ['Edited', holder.edit && editText(holder.edit)],
     ];
   }
   const left = formatIfSet(view.remainingSeconds, (seconds) =>

@@ -1,4 +1,4 @@
-import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
+import { holderOf, runsClient, type SessionOwner } from '../../diagnosis/holder/holder.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
@@ -48,8 +48,12 @@ export function* listing(
 type Table = Facts['kind'] | 'reservation';
 
 function tableOf(facts: Facts): Table {
-  const isReservation = facts.kind === 'session' && facts.reservation && facts.process;
+  const isReservation = facts.kind === 'session' && facts.reserved && facts.process;
   return isReservation ? 'reservation' : facts.kind;
+}
+
+function reservationIn({ reservation, editedReservation }: SessionOwner) {
+  return editedReservation ?? reservation;
 }
 
 function styledLines<Row>(
@@ -153,9 +157,9 @@ const sessionColumns: readonly Column<SessionView>[] = [
 const reservationColumns: readonly Column<SessionView>[] = [
   { title: 'RESERVATION', cell: ({ lease }) => lease, shrinks: true },
   { title: 'HOLDS', cell: ({ holds }) => holds[0] ?? '-', shrinks: true },
-  { title: 'OWNER', cell: ({ reservation }) => reservation?.owner ?? '-', shrinks: true },
+  { title: 'OWNER', cell: (view) => reservationIn(view)?.owner ?? '-', shrinks: true },
   { title: 'AGE', cell: ({ renewedAgoSeconds }) => duration(renewedAgoSeconds) },
-  { title: 'REASON', cell: ({ reservation }) => reservation?.reason ?? '-', shrinks: true },
+  { title: 'REASON', cell: (view) => reservationIn(view)?.reason ?? '-', shrinks: true },
 ];
 
 const stateColumns: readonly Column<StateView>[] = [
@@ -233,7 +237,7 @@ function remainingText({ holders }: LockView): string {
 }
 
 function latestFence(holders: LockView['holders']): string | undefined {
-  const fences = holders.flatMap((holder) => (holder.reservation ?? holder).fencingToken ?? []);
+  const fences = holders.flatMap((holder) => (reservationIn(holder) ?? holder).fencingToken ?? []);
   return fences.reduce<string | undefined>(
     (highest, fence) =>
       highest !== undefined && BigInt(highest) >= BigInt(fence) ? highest : fence,

@@ -1,10 +1,11 @@
+import type { Holder } from '../../diagnosis/holder/holder.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { CHALLENGE_ANNOTATION, microTime, type Lease } from '../../protocol/lease.ts';
+import { CHALLENGE_ANNOTATION, microTime } from '../../protocol/lease.ts';
 import type { Refused } from '../../kube/outcome.ts';
 import { guardReportsAlive } from '../../kube/principal.ts';
-import { isPodSession } from '../../protocol/pod-lock/entry.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
 import {
   holderIdentityOf,
@@ -23,7 +24,7 @@ import {
   type PresentSession,
   type SessionState,
 } from '../../session/liveness/session-state.ts';
-import { isSilent, sessionHolder } from './session-holder.ts';
+import { entryHolder, isSilent, sessionHolder } from './session-holder.ts';
 
 /** One holder of a lock, as it was shown to the user. */
 export interface FoundHolder {
@@ -127,7 +128,7 @@ export async function releaseHolder(
         // The guard's admission policies reject this write for as long as the holder's session is alive, so do not
         // retry.
         if (isAlive && outcome.kind === 'refused' && guardReportsAlive(outcome.message)) {
-          throw aliveError(outcome, lock, session.lease);
+          throw aliveError(outcome, holder);
         }
         return outcome;
       },
@@ -136,15 +137,29 @@ export async function releaseHolder(
   });
 }
 
-/** Adds the remedy that needs no further permission: the guard lets anybody revoke a session that has expired. */
-function aliveError(denial: Refused, lock: string, session: Lease): LeaseholdError {
+/** Adds the remedy that does not need the verb `steal`. */
+function aliveError(denial: Refused, found: FoundHolder): LeaseholdError {
+  const { name: lock, namespace = '' } = found.record.lease.metadata;
   const error = errorOf(denial, `release lock ${lock}`);
-  if (isPodSession(session)) return error;
-  const { name, namespace = '' } = session.metadata;
-  return new LeaseholdError(
-    error.code,
-    `${error.message}. Without that verb, revoke the holder's session once its TTL has passed: ${cmd`leasehold revoke ${name} -n ${namespace}`}`,
-  );
+  const withRemedy = (remedy: string): LeaseholdError =>
+    new LeaseholdError(error.code, `${error.message}. Without that verb, ${remedy}`);
+  const holder = classify(found);
+  switch (holder?.kind) {
+    case undefined:
+    case 'pod':
+      return error;
+    case 'process':
+    case 'reservation':
+      // The guard lets anybody revoke a session that has expired.
+      return withRemedy(
+        `revoke the holder's session once its TTL has passed: ${cmd`leasehold revoke ${holder.session} -n ${namespace}`}`,
+      );
+  }
+}
+
+/** Returns undefined if the holder's annotation cannot be parsed. */
+export function classify({ record, entry, session }: FoundHolder): Holder<EntryPod> | undefined {
+  return entry && entryHolder({ entry, lock: record.lease.metadata.name }, session);
 }
 
 /**

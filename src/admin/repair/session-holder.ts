@@ -1,25 +1,33 @@
 /** Applies `diagnosis/holder` to the sessions that repair commands read one by one, without a snapshot. */
-import { holderOfEntry, holderOfSession, type Holder } from '../../diagnosis/holder/holder.ts';
+import {
+  holderOfEntry,
+  holderOfSession,
+  reservationOwner,
+  type Holder,
+} from '../../diagnosis/holder/holder.ts';
 import { holderState, type HolderState } from '../../diagnosis/holder/state.ts';
-import type { Entry } from '../../protocol/entry.ts';
+import {
+  reservedSession,
+  type Hold,
+  type ReservedSession,
+} from '../../protocol/edited-reservation.ts';
 import { isPodSession, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { silentAfter } from '../../protocol/renewal-timing.ts';
-import { reservationOf } from '../../protocol/reservation.ts';
 import type { PresentSession, SessionState } from '../../session/liveness/session-state.ts';
 
-export function entryHolder(entry: Entry, session: SessionState | undefined): Holder<EntryPod> {
-  const reservation = session?.state === 'present' ? reservationOf(session.lease) : undefined;
-  return holderOfEntry(entry, { reservation });
+export function entryHolder(hold: Hold, session: SessionState | undefined): Holder<EntryPod> {
+  return holderOfEntry(hold.entry, reservationOwner(reservedIn(session), hold));
 }
 
-export function sessionHolder({ lease, identity }: PresentSession): Holder {
+/** @param hold - if the session is known to hold a lock */
+export function sessionHolder({ lease, identity }: PresentSession, hold?: Hold): Holder {
   const { name, namespace = '' } = lease.metadata;
   return holderOfSession({
     namespace,
     lease: name,
     process: identity || null,
     podLock: isPodSession(lease),
-    reservation: reservationOf(lease),
+    ...reservationOwner(reservedSession(lease), hold),
   });
 }
 
@@ -37,4 +45,9 @@ export function stateOf(session: PresentSession): HolderState {
 /** Whether the session has missed a renewal. */
 export function isSilent(session: PresentSession): boolean {
   return ['silent', 'overdue'].includes(stateOf(session));
+}
+
+function reservedIn(session: SessionState | undefined): ReservedSession | undefined {
+  if (session?.state === 'foreign') return session.reserved;
+  return session?.state === 'present' ? reservedSession(session.lease) : undefined;
 }

@@ -1,11 +1,13 @@
+import { holderOfEntry, reservationOwner } from '../../diagnosis/holder/holder.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { acquire } from '../../primitives/lock/acquire.ts';
 import { abortedError } from '../../primitives/lock/acquisition.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from '../../primitives/lock/context.ts';
-import { heldBy } from '../../primitives/lock/held-by.ts';
+import { heldBy, heldByReservation } from '../../primitives/lock/held-by.ts';
 import { release } from '../../primitives/lock/release.ts';
 import { tryOnce } from '../../primitives/lock/try-once.ts';
+import { reservedSession } from '../../protocol/edited-reservation.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
@@ -63,6 +65,7 @@ class ReserveCall {
   /** Ends the wait when the owner has the lock by another run, or when somebody has ended this run. */
   readonly #obsolete = new AbortController();
   #attempt: Attempt | undefined;
+  #hasReportedWait = false;
 
   constructor(context: LockContext, request: ReserveRequest) {
     const { api, deps } = context;
@@ -119,10 +122,31 @@ class ReserveCall {
       if (reserved) return { kind: 'existing', reservation: this.#checked(reserved) };
       if (signal?.aborted) throw abortedError();
       if (earlier.length === 0) return undefined;
+      const why = this.#reportShortened(earlier);
+      if (why !== undefined && this.#request.isSingleTry) return { kind: 'taken', heldBy: why };
       for (const { entry } of earlier)
         await this.#target.context.deaths.provenDeadNow(entry, name.original, signal);
       await pause(this.#cas.clock, POLL_MS, signal);
     }
+  }
+
+  /** Describes a reservation that an edit has given a TTL. The wait for it lasts longer than that for an unfinished run. */
+  #reportShortened(runs: readonly Run[]): string | undefined {
+    const { api, deps } = this.#target.context;
+    const { name, owner, isSingleTry } = this.#request;
+    for (const { entry, session } of runs) {
+      const fields = reservationOwner(reservedSession(session), { entry, lock: name.lease });
+      const holder = holderOfEntry(entry, fields);
+      if (holder.kind !== 'reservation' || (session.spec?.leaseDurationSeconds ?? 0) <= entry.ttl)
+        continue;
+      const why = heldByReservation(holder, api.namespace);
+      const about = { lock: name.original, attempt: entry.id, waitedMs: 0, reservedBy: owner };
+      if (!isSingleTry && !this.#hasReportedWait)
+        deps.observe({ type: 'long-wait', ...about, why });
+      this.#hasReportedWait = true;
+      return why;
+    }
+    return undefined;
   }
 
   /** Throws unless the run's reservation is of the requested kind. One permit must not pass for the whole lock. */

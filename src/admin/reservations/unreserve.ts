@@ -1,6 +1,6 @@
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import type { Lease } from '../../protocol/lease.ts';
-import { reservationOf } from '../../protocol/reservation.ts';
+import { wasConverted } from '../../protocol/reservation.ts';
 import { pause } from '../../util/clock.ts';
 import { deleteRevokedSession, revokeIf } from '../../session/revoke.ts';
 import { readRecord, readRuns, removeEntries } from './runs.ts';
@@ -30,14 +30,17 @@ export async function unreserve(
 ): Promise<Unreserved> {
   const { holders = [], queue = [] } = (await readRecord(context, lock)) ?? {};
   const revoked: Lease[] = [];
+  let wasReserved = false;
   // Waiters come first, or one of them would get the lock and report a reservation that is about to end.
   for (const { session } of await readRuns(context, [...queue, ...holders], owner)) {
     const result = await revokeIf(context, session, () => true);
-    if ('lease' in result) revoked.push(result.lease);
+    if (!('lease' in result)) continue;
+    revoked.push(result.lease);
+    wasReserved ||= [session, result.lease].some(wasConverted);
   }
   if (revoked.length === 0) return { kind: 'not-reserved', revoked };
   await removeEntries(context, lock, revoked);
-  return { kind: revoked.some(reservationOf) ? 'released' : 'cancelled', revoked };
+  return { kind: wasReserved ? 'released' : 'cancelled', revoked };
 }
 
 /** Deletes the sessions that {@link unreserve} has revoked. If that fails, they are left to the operator. */

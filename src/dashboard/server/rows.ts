@@ -88,7 +88,7 @@ function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot
   const isLive = (entry: Entry): boolean => {
     const session = snapshot.sessionOf(namespace, entry);
     // A session becomes a reservation without a change of the lock's Lease.
-    if (session?.reservation) return false;
+    if (session?.reserved) return false;
     return session !== undefined && session.voided.size === 0 && snapshot.isLive(session);
   };
   return holders.every(isLive) && queue.slice(0, MAX_SEARCHABLE_WAITERS).every(isLive);

@@ -1,13 +1,13 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
+import { holderOf, runsClient, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
 import { processName } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { editText } from '../../protocol/edited-reservation.ts';
 import { parseTimestamp, type QueuePage } from '../shared/messages.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
-import { unreserveCommand } from '../../diagnosis/remedies.ts';
-import type { Reservation } from '../../protocol/reservation.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
 import { Command, Facts, Timestamp, nodeOf, Process, Section, State } from './components.tsx';
@@ -102,10 +102,11 @@ export function ReservationFacts({
   since,
   namespace,
 }: {
-  reservation: Reservation;
+  reservation: ReservationHolder;
   since: string | null;
   namespace: string;
 }) {
+  const [{ command }] = endReservation(reservation, namespace);
   return (
     <Facts
       facts={[
@@ -113,7 +114,8 @@ export function ReservationFacts({
         ['reason', reservation.reason],
         ['since', <Timestamp at={parseTimestamp(since)} />],
         ['fence', reservation.fencingToken],
-        ['to end it', <Command text={commandText(unreserveCommand(reservation, namespace))} />],
+        ['edited', reservation.edit && editText(reservation.edit)],
+        ['to end it', command && <Command text={commandText(command)} />],
       ]}
     />
   );

@@ -2,6 +2,12 @@
  * The kinds of holders. Code that shows or repairs a lock switches on `Holder.kind`, so that a new kind does not
  * compile until each such place has decided on it. Waiters have the same kinds.
  */
+import {
+  editedReservation,
+  type EditedReservation,
+  type Hold,
+  type ReservedSession,
+} from '../../protocol/edited-reservation.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { Reservation } from '../../protocol/reservation.ts';
@@ -24,10 +30,10 @@ export interface PodHolder<Pod extends PodRef = PodRef> {
   readonly pod: Pod;
 }
 
-export interface ReservationHolder extends Reservation {
-  readonly kind: 'reservation';
-  readonly session: string;
-}
+/** A hold of `leasehold reserve`, which has no process. Only an edited one can have unknown fields. */
+export type ReservationHolder = { readonly kind: 'reservation'; readonly session: string } & (
+  (Reservation & { readonly edit?: undefined }) | EditedReservation
+);
 
 export interface PodRef {
   readonly namespace: string;
@@ -41,6 +47,7 @@ export interface SessionOwner {
   readonly process?: string | null | undefined;
   readonly pod?: string | null | undefined;
   readonly reservation?: Reservation | undefined;
+  readonly editedReservation?: EditedReservation | undefined;
 }
 
 export interface HolderFields<Pod extends PodRef = PodRef> extends SessionOwner {
@@ -50,7 +57,8 @@ export interface HolderFields<Pod extends PodRef = PodRef> extends SessionOwner 
 
 /** Classifies the view of a holder or waiter. */
 export function holderOf<Pod extends PodRef>(fields: HolderFields<Pod>): Holder<Pod> {
-  const { session, podLock, reservation, process = null, pod = null } = fields;
+  const { session, podLock, process = null, pod = null } = fields;
+  const reservation = fields.editedReservation ?? fields.reservation;
   if (podLock) return { kind: 'pod', session, pod: podLock };
   if (reservation) return { kind: 'reservation', session, ...reservation };
   return { kind: 'process', session, process, pod };
@@ -62,6 +70,16 @@ export function holderOfEntry(
   owner?: SessionOwner,
 ): Holder<EntryPod> {
   return holderOf({ ...owner, session: entry.session, podLock: podOfEntry(entry) });
+}
+
+/** Returns the fields that mark a reservation, or none for the session of a process or Pod. */
+export function reservationOwner(
+  reserved: ReservedSession | undefined,
+  hold?: Hold,
+): Pick<SessionOwner, 'reservation' | 'editedReservation'> {
+  if (!reserved) return {};
+  const edited = editedReservation(reserved, hold);
+  return edited ? { editedReservation: edited } : { reservation: reserved.stored };
 }
 
 /** Classifies the view of a session. */

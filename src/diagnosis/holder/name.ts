@@ -1,3 +1,4 @@
+import { editText } from '../../protocol/edited-reservation.ts';
 import { jobText, podText } from '../../protocol/pod-lock/pod-text.ts';
 import { reservedByText } from '../../protocol/reservation.ts';
 import type { Holder, PodRef, ProcessHolder, ReservationHolder } from './holder.ts';
@@ -55,10 +56,21 @@ function reservationNameIn(style: NameStyle, holder: ReservationHolder): string 
   switch (style) {
     case 'table':
     case 'label':
-    case 'cause':
       return holder.owner;
+    case 'cause':
+      return `a reservation of ${holder.owner}`;
     case 'message':
     case 'event':
       return `a reservation of ${reservedByText(holder)}`;
   }
+}
+
+/** What a reservation is, for the line that shows the state of another holder's session. */
+export function reservationText({ edit }: ReservationHolder): string {
+  return `a reservation, ${edit ? `but ${editText(edit)}` : 'which does not expire'}`;
+}
+
+/** The clause that a message adds about an edited reservation. Empty for an intact one. */
+export function editClause({ edit }: ReservationHolder): string {
+  return edit ? `, but ${editText(edit)}` : '';
 }

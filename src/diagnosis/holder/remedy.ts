@@ -3,9 +3,9 @@ import { releaseCommand, removeHolder } from '../locks/lock-problem.ts';
 import { ownerName, type ObservedEntry, type ObservedLock } from '../locks/observed-lock.ts';
 import { backoffRemedy } from '../pod-locks/jobs.ts';
 import { holderDeletion, holdingJob, preventRetry } from '../pod-locks/remedies.ts';
-import type { Remedy, RemedyStep } from '../problem.ts';
-import { endReservation, revokeSession, stopProcess } from '../remedies.ts';
-import type { ProcessHolder } from './holder.ts';
+import type { Command, Remedy, RemedyStep } from '../problem.ts';
+import { revokeSession, stopProcess, unreserveCommand } from '../remedies.ts';
+import type { ProcessHolder, ReservationHolder } from './holder.ts';
 import type { HolderState } from './state.ts';
 
 /** Returns the steps that end a hold, given the holder's kind and state. */
@@ -20,8 +20,40 @@ export function holderRemedy(entry: ObservedEntry, lock: ObservedLock): Remedy {
     case 'pod':
       return state === 'live' ? endPod(holder.pod, entry, lock) : [removeEnded(state, entry, lock)];
     case 'reservation':
-      return [endReservation(holder, lock.namespace)];
+      return endReservation(holder, lock.namespace);
   }
+}
+
+/** The part of {@link holderRemedy} for those who know only the holder. No wait and no signal ends a reservation. */
+export function endReservation(holder: ReservationHolder, namespace: string): Remedy {
+  const { lock, owner } = holder;
+  const text = `if ${owner} has finished, end the reservation`;
+  if (lock === null || (holder.edit && holder.attempt === null))
+    return [{ text, command: removeSession(holder, namespace) }];
+  switch (holder.edit) {
+    case undefined:
+    case 'ttl':
+    case 'annotation':
+      return [{ text, command: unreserveCommand({ lock, owner }, namespace) }];
+    case 'entry':
+    case 'reservation-label':
+    case 'role-label': {
+      const flags = ['--force', '--attempt', holder.attempt ?? '', '-n', namespace];
+      const release: RemedyStep = { text, command: ['leasehold', 'release', lock, ...flags] };
+      if (holder.edit !== 'role-label') return [release];
+      return [
+        release,
+        { text: 'then delete its session', command: removeSession(holder, namespace) },
+      ];
+    }
+  }
+}
+
+/** `revoke` changes only Leases with the role label. */
+export function removeSession({ session, edit }: ReservationHolder, namespace: string): Command {
+  return edit === 'role-label'
+    ? ['kubectl', 'delete', 'lease', session, '-n', namespace]
+    : revokeSession(session, namespace).command;
 }
 
 function endLiveProcess(holder: ProcessHolder, entry: ObservedEntry, lock: ObservedLock): Remedy {

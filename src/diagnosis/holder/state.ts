@@ -35,7 +35,8 @@ export function holderState(holder: Holder, session: SessionEvidence | undefined
       // A Pod keeps its entry across restarts of its containers, and even if its session is missing.
       return 'live';
     case 'reservation':
-      return session ? 'live' : 'missing';
+      // Nobody renews the session, which shows only if its endless TTL was shortened.
+      return session ? renewalState(session) : 'missing';
   }
 }
 

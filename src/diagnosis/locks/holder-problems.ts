@@ -20,7 +20,9 @@ export function holderProblem(
   entry: ObservedEntry,
   now: number,
 ): LockProblem | undefined {
-  const { state } = entry;
+  const { holder, state } = entry;
+  // `reservationNotes` explains an edited reservation, whose session does not show whether it ends.
+  if (holder.kind === 'reservation' && holder.edit) return undefined;
   // A lock server has its own heartbeats, so a missed renewal of the session means nothing there.
   if (state === 'live' || (state === 'silent' && lock.server !== undefined)) return undefined;
   const cause = `${ownerName(entry, lock)} holds lock ${lock.name}, ${symptom(state, entry, now)}; ${waitingText(lock)}`;

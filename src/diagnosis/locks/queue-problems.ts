@@ -1,10 +1,10 @@
 import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { holderRemedy } from '../holder/remedy.ts';
+import { endReservation, holderRemedy } from '../holder/remedy.ts';
 import { durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
-import { endReservation, revokeSession, stopProcess } from '../remedies.ts';
+import { revokeSession, stopProcess } from '../remedies.ts';
 import { removeWaiter, type LockProblem } from './lock-problem.ts';
 import {
   mayBeAlive,
@@ -128,6 +128,6 @@ function unexplainedRemedy({ namespace }: ObservedLock, { holder: waiter }: Obse
       return [{ text, command: ['leasehold', 'doctor', '-n', namespace] }];
     }
     case 'reservation':
-      return [endReservation(waiter, namespace)];
+      return endReservation(waiter, namespace);
   }
 }

@@ -1,5 +1,6 @@
 import { reservedByText } from '../../protocol/reservation.ts';
 import { durationText } from '../../util/text.ts';
+import { editClause } from '../holder/name.ts';
 import { holderRemedy } from '../holder/remedy.ts';
 import type { LockProblem } from './lock-problem.ts';
 import { waitingText, type ObservedLock } from './observed-lock.ts';
@@ -9,15 +10,15 @@ export function reservationNotes(lock: ObservedLock, now: number): LockProblem[]
   return lock.holders
     .flatMap((entry) => {
       const { holder, state, mode, since = now } = entry;
-      if (holder.kind !== 'reservation' || state !== 'live') return [];
+      if (holder.kind !== 'reservation' || (state !== 'live' && !holder.edit)) return [];
       const what = `${mode === 'permit' ? 'a permit of ' : ''}lock ${lock.name}`;
       const age = durationText(Math.max(0, now - since) / 1_000);
       return {
         kind: 'reserved',
-        severity: 'info',
+        severity: holder.edit ? 'warning' : 'info',
         since,
         entry,
-        cause: `${what} was reserved by ${reservedByText(holder)} ${age} ago, and ${waitingText(lock)}`,
+        cause: `${what} was reserved by ${reservedByText(holder)} ${age} ago${editClause(holder)}${holder.edit ? ';' : ', and'} ${waitingText(lock)}`,
         remedy: holderRemedy(entry, lock),
       } as const;
     })

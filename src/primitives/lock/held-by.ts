@@ -1,5 +1,6 @@
-import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
-import { holderName } from '../../diagnosis/holder/name.ts';
+import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
+import { editClause, holderName } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
@@ -7,7 +8,6 @@ import { limitOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
-import type { Reservation } from '../../protocol/reservation.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
 import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
@@ -48,7 +48,7 @@ function describeTooFewPermits(
  */
 function describeHolders(
   { holders, queue, resized }: LockRecord,
-  { context, view }: LockTarget,
+  { context, name, view }: LockTarget,
 ): string | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
@@ -57,14 +57,14 @@ function describeHolders(
   const shown = silent ?? oldestOf(holders);
   if (!shown)
     return isLockPaused(resized) ? 'paused until somebody runs leasehold resume' : undefined;
-  const holder = deaths.holderOf(shown);
+  const holder = deaths.holderOf(shown, name.lease);
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
   const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
   switch (holder.kind) {
     case 'reservation':
-      return `held by ${who}${span}${more}; ${reservationRemedy(holder, context.api.namespace)}`;
+      return heldByReservation(holder, context.api.namespace, span, more);
     case 'process':
     case 'pod': {
       if (!silent) return `held by ${who}${span}${more}`;
@@ -78,11 +78,18 @@ function oldestOf(holders: readonly Entry[]): Entry | undefined {
   return holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0))[0];
 }
 
-/** Only the CLI can quote an owner's name for the shell. */
-function reservationRemedy({ lock, owner }: Reservation, namespace: string): string {
-  return /^\w[\w./@-]*$/.test(owner)
-    ? `if ${owner} has finished, run: leasehold unreserve ${lock} --owner ${owner} -n ${namespace}`
-    : `for the unreserve command, see: leasehold describe ${lock} -n ${namespace}`;
+export function heldByReservation(
+  holder: ReservationHolder,
+  namespace: string,
+  span = '',
+  more = '',
+): string {
+  const [{ command = [] }] = endReservation(holder, namespace);
+  // Only the CLI can quote an owner's name for the shell.
+  const remedy = /^\w[\w./@-]*$/.test(holder.owner)
+    ? `if ${holder.owner} has finished, run: ${command.join(' ')}`
+    : `for the ${command[1] ?? ''} command, see: leasehold describe ${holder.lock ?? holder.session} -n ${namespace}`;
+  return `held by ${holderName(holder, 'message')}${span}${editClause(holder)}${more}; ${remedy}`;
 }
 
 /** A cause that neither a release nor a TTL ends, and that is therefore reported at once. */
@@ -139,8 +146,9 @@ export class LongWaitReporter {
     const { context, view } = this.#target;
     if (view.isFiltered && !view.synced) return;
     const oldest = oldestOf(record.holders);
-    const reservedBy = oldest && context.deaths.reservationOf(oldest)?.owner;
-    if (reservedBy === undefined) return;
+    const holder = oldest && context.deaths.holderOf(oldest);
+    if (holder?.kind !== 'reservation') return;
+    const reservedBy = holder.owner;
     this.#isReported = true;
     this.#reportBlock('reserved', describeHolders(record, this.#target) ?? '', { reservedBy });
   }

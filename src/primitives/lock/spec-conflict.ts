@@ -1,4 +1,3 @@
-import { holderOfEntry } from '../../diagnosis/holder/holder.ts';
 import { holderName } from '../../diagnosis/holder/name.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { LeaseholdError } from '../../util/errors.ts';
@@ -36,7 +35,7 @@ export async function checkNoConflictingSpec(
       spec.mode === entry.mode
         ? 'use the same number of permits in all programs (for a rollout, first run leasehold resize with --permits NEW --stated OLD)'
         : 'use the semaphore in all programs, all of its permits for work that must run alone';
-    const holder = holderOfEntry(entry);
+    const holder = context.deaths.holderOf(entry);
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
       `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${holder.kind === 'process' ? 'session ' : ''}${holderName(holder, 'message')}: ${remedy}, and different names for different locks`,

@@ -178,7 +178,7 @@ export class WaitMonitor {
       if (deaths.delayLeft(entry) > 0) continue;
       if (entry.session === this.#attempt.session.name) continue;
       // A reservation has no process that could answer.
-      if (deaths.reservationOf(entry)) continue;
+      if (deaths.holderOf(entry).kind === 'reservation') continue;
       const ttl = entry.ttl * 1_000;
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);

@@ -1,4 +1,4 @@
-import { holderOfEntry, type Holder } from '../../diagnosis/holder/holder.ts';
+import { holderOfEntry, reservationOwner, type Holder } from '../../diagnosis/holder/holder.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../../protocol/lease.ts';
@@ -82,12 +82,17 @@ export class DeathDetector {
     return this.#cachedSession(entry)?.reservation;
   }
 
-  /** Classifies a holder or waiter by what this process has seen of its session. Sends no request. */
-  holderOf(entry: Entry): Holder {
-    return holderOfEntry(entry, { reservation: this.reservationOf(entry) });
+  /**
+   * Classifies a holder or waiter by what this process has seen of its session. Sends no request.
+   *
+   * @param lock - the name of the lock's Lease, for the remedy of an edited reservation
+   */
+  holderOf(entry: Entry, lock?: string): Holder {
+    const reserved = this.#cachedSession(entry)?.reserved;
+    return holderOfEntry(entry, reservationOwner(reserved, { entry, lock }));
   }
 
-  refresh(entry: Entry, signal: AbortSignal): Promise<void> {
+  refresh(entry: Entry, signal?: AbortSignal): Promise<void> {
     return this.#sessionOf(entry).refresh(entry, signal);
   }
 

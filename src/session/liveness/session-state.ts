@@ -1,3 +1,4 @@
+import { reservedSession, type ReservedSession } from '../../protocol/edited-reservation.ts';
 import { pause } from '../../util/clock.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import {
@@ -13,7 +14,8 @@ import { unlessNotFound } from '../../kube/status-error.ts';
 /** The state of another process's session, as read from the API server. */
 export type SessionState =
   | { readonly state: 'missing' }
-  | { readonly state: 'foreign' }
+  /** `reserved` is set for the session of a reservation that has lost its role label. */
+  | { readonly state: 'foreign'; readonly reserved?: ReservedSession }
   | {
       /** `blank` means that the session was revoked and is dead. `present` means that it exists and is not revoked. */
       readonly state: 'blank' | 'present';
@@ -52,7 +54,10 @@ export function sessionState(
   uid?: string,
 ): SessionState {
   if (uid !== undefined && lease.metadata.uid !== uid) return { state: 'missing' };
-  if (!isSession(lease)) return { state: 'foreign' };
+  if (!isSession(lease)) {
+    const reserved = reservedSession(lease);
+    return { state: 'foreign', ...(reserved && { reserved }) };
+  }
   const renewedAt = renewedAtServer(lease);
   return {
     state: isSessionRevoked(lease) ? 'blank' : 'present',

@@ -1,3 +1,4 @@
+import { reservedSession, type ReservedSession } from '../../protocol/edited-reservation.ts';
 import { pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
@@ -59,6 +60,7 @@ export class WatchedSession {
   #longestTtl = 0;
   #isEndless = false;
   #reservation: Reservation | undefined;
+  #reserved: ReservedSession | undefined;
   #diedAt: number | undefined;
   #maxLockDelay = 0;
   #abandoned: ReadonlySet<string> = new Set();
@@ -141,6 +143,11 @@ export class WatchedSession {
     return this.#reservation;
   }
 
+  /** Unlike {@link reservation}, this is also set if the session was edited. */
+  get reserved(): ReservedSession | undefined {
+    return this.#reserved;
+  }
+
   get isFollowed(): boolean {
     return this.#followers > 0;
   }
@@ -183,7 +190,7 @@ export class WatchedSession {
   }
 
   /** Reads the session, which updates {@link seemsDead}. */
-  async refresh(entry: Entry, signal: AbortSignal): Promise<void> {
+  async refresh(entry: Entry, signal?: AbortSignal): Promise<void> {
     this.#trackEntry(entry);
     if (!this.#isDead()) await this.#read(signal);
   }
@@ -296,9 +303,11 @@ export class WatchedSession {
     this.#isEndless = lease !== undefined && isEndless(lease);
     const statedTtl = (lease?.spec?.leaseDurationSeconds ?? 0) * 1_000;
     if (!this.#isEndless) this.#longestTtl = Math.max(this.#longestTtl, statedTtl);
-    const wasReserved = this.#reservation !== undefined;
-    this.#reservation = lease && !isSessionRevoked(lease) ? reservationOf(lease) : undefined;
-    if (this.#reservation && !wasReserved) this.#changed();
+    const wasReserved = this.#reserved !== undefined;
+    const present = lease && !isSessionRevoked(lease) ? lease : undefined;
+    this.#reservation = present && reservationOf(present);
+    this.#reserved = present && reservedSession(present);
+    if (this.#reserved && !wasReserved) this.#changed();
   }
 
   /**

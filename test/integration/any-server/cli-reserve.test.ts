@@ -5,11 +5,17 @@ import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import type { Method } from '../../../harness/cluster/client.ts';
+import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { fieldsFrom } from '../../../harness/docs/tables.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import type { Finding } from '../../../src/admin/doctor/finding.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
-import type { Lease } from '../../../src/protocol/lease.ts';
+import {
+  RESERVATION_LABEL,
+  RESERVED_ANNOTATION,
+  ROLE_LABEL,
+  type Lease,
+} from '../../../src/protocol/lease.ts';
 import { isEndless } from '../../../src/protocol/reservation.ts';
 import { useFixture } from '../../support/fixture.ts';
 
@@ -180,3 +186,30 @@ test('doctor reports the session of a deleted lock until it is revoked', LONG, a
   expect(await carryOut('revoke', `${note?.remedy ?? ''} --yes`)).toMatchObject({ code: 0 });
   expect(await doctorNotes()).toEqual([]);
 });
+
+test.for([
+  ['annotation', 'unreserve', { metadata: { annotations: { [RESERVED_ANNOTATION]: '{' } } }],
+  ['ttl', 'unreserve', { spec: { leaseDurationSeconds: 86_400 } }],
+  ['reservation-label', 'release', { metadata: { labels: { [RESERVATION_LABEL]: null } } }],
+  ['role-label', 'release', { metadata: { labels: { [ROLE_LABEL]: null } } }],
+] as const)(
+  'after an edit of the kind %s, the %s that describe advises frees the lock',
+  LONG,
+  async ([edit, verb, patch]) => {
+    const { cluster, namespace, run } = fixture();
+    await reserve();
+    await cluster.expect('PATCH', leasePath(namespace, await sessionName()), patch);
+    const [holder] = (await fixture().json<LockView>(0, 'describe', 'staging')).holders;
+    expect(holder?.editedReservation).toMatchObject({ edit, lock: 'staging', owner: OWNER });
+    expect(Object.keys(holder?.editedReservation ?? {})).toEqual(
+      fieldsFrom('docs/reference/cli-json.md', '| `editedReservation` '),
+    );
+    const declined = await run('release', 'staging');
+    expect(declined.output).toContain(`this ends the reservation of ${OWNER}`);
+    expect(declined.errors).toContain('a reservation cannot be asked to release a lock');
+    const { output } = await run('describe', 'staging');
+    const advice = verb === 'release' ? output.replace('--force', '--force --yes') : output;
+    expect(await carryOut(verb, advice)).toMatchObject({ code: 0 });
+    expect(await fixture().lease('staging')).toBeUndefined();
+  },
+);

@@ -17,7 +17,7 @@ import {
   VOID_ANNOTATION,
   type Lease,
 } from '../../../src/protocol/lease.ts';
-import { converted } from '../../../src/protocol/reservation.ts';
+import { converted, reservationMetadata } from '../../../src/protocol/reservation.ts';
 import { asRevoked } from '../../../src/protocol/session-lease.ts';
 import { membersOf, serviceNames } from '../../../src/lock-server/server/service-names.ts';
 import { must } from '../virtual/world/helpers.ts';
@@ -42,6 +42,7 @@ const holder = (of = 'a-1', more = {}) => ({
 const waiter = (of = 'b-1', more = {}, seen = 1) => ({
   [`queue/2-${String(seen)}`]: entry(of, { seen, since: LONG_AGO, ...more }),
 });
+const OF_ALICE = { data: reservationMetadata('alice', 'demo') };
 const waited = (more = {}): Lease => lock('x', { ...holder('a-1', more), ...waiter() });
 
 function withMetadata({ metadata, spec }: Lease, more: Partial<Lease['metadata']>): Lease {
@@ -123,7 +124,7 @@ const CASES: Record<Kind, readonly Lease[]> = {
     B,
   ],
   'held-long': [waited(), A, B],
-  reserved: [waited(), RESERVED, B],
+  reserved: [waited(OF_ALICE), RESERVED, B],
   'left-behind': [lock('x', {}, { acquireTime: LONG_AGO })],
   unexplained: [lock('x', waiter()), B],
   'not-renewed': [session('a-1', 300), lock('x', holder())],
@@ -224,7 +225,7 @@ it.each([
 
 describe('a reservation', () => {
   it('is only a note while nobody waits', () => {
-    const snapshot = snapshotOf(lock('x', holder()), RESERVED);
+    const snapshot = snapshotOf(lock('x', holder('a-1', OF_ALICE)), RESERVED);
     expect(checkStuck(snapshot)).toMatchObject([{ level: 'good' }]);
     expect(checkReservations(snapshot)).toMatchObject([
       { level: 'info', data: { seconds: 4_000 } },
@@ -237,7 +238,7 @@ describe('a reservation', () => {
     ['live', RESERVED],
     ['revoked', asRevoked(RESERVED, ago(1))],
   ])('with a %s session has unreserve as its only remedy', (_, reserved) => {
-    const snapshot = snapshotOf(waited(), reserved, B);
+    const snapshot = snapshotOf(waited(OF_ALICE), reserved, B);
     const facts = must(snapshot.facts[0]);
     expect(new Diagnosis(snapshot).of(facts).flatMap(({ remedy }) => remedy)).toMatchObject([
       { command: ['leasehold', 'unreserve', 'x', '--owner', 'alice', '-n', facts.namespace] },

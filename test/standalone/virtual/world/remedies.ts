@@ -1,4 +1,9 @@
-import { findHolder, releaseHolder } from '../../../../src/admin/repair/release-by-force.ts';
+import {
+  findHolder,
+  notifyHolder,
+  releaseHolder,
+} from '../../../../src/admin/repair/release-by-force.ts';
+import { deleteSessions, unreserve } from '../../../../src/admin/reservations/unreserve.ts';
 import { deleteRevokedSession, revoke, settleLocks } from '../../../../src/session/revoke.ts';
 import type { RemedyStep } from '../../../../src/diagnosis/problem.ts';
 import { writeReleaseRequests } from '../../../../src/primitives/lock/release-request.ts';
@@ -41,11 +46,14 @@ export async function carryOut(world: World, { command }: RemedyStep): Promise<v
     }
     case 'release':
       if (command.includes('--ask')) await writeReleaseRequests(casContext, name, '');
-      else
-        await releaseHolder(
-          casContext,
-          must((await findHolder(casContext, name, flag('--attempt'))).holder),
-        );
+      else {
+        const holder = must((await findHolder(casContext, name, flag('--attempt'))).holder);
+        await releaseHolder(casContext, holder);
+        await notifyHolder(casContext, holder);
+      }
+      return;
+    case 'unreserve':
+      await deleteSessions(casContext, await unreserve(casContext, name, flag('--owner')));
       return;
     case 'resize':
     case 'resume': {
