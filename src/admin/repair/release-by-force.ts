@@ -1,6 +1,7 @@
 import type { Holder } from '../../diagnosis/holder/holder.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import type { Entry } from '../../protocol/entry.ts';
-import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { CHALLENGE_ANNOTATION, microTime } from '../../protocol/lease.ts';
 import type { Refused } from '../../kube/outcome.ts';
@@ -149,11 +150,17 @@ function aliveError(denial: Refused, found: FoundHolder): LeaseholdError {
     case 'pod':
       return error;
     case 'process':
-    case 'reservation':
       // The guard lets anybody revoke a session that has expired.
       return withRemedy(
         `revoke the holder's session once its TTL has passed: ${cmd`leasehold revoke ${holder.session} -n ${namespace}`}`,
       );
+    case 'reservation': {
+      const [{ command }] = endReservation(holder, namespace);
+      if (command?.[1] !== 'unreserve') return error;
+      return withRemedy(
+        `end the reservation with the verb reserve, once ${holder.owner} has finished: ${commandText(command)}`,
+      );
+    }
   }
 }
 

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { find } from '../../../harness/helm/manifests.ts';
-import { Program, type Finished } from '../../../harness/process/program.ts';
+import { eventually, Program, type Finished } from '../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { CHALLENGE_ANNOTATION, RESERVATION_LABEL } from '../../../src/protocol/lease.ts';
@@ -84,6 +84,21 @@ export function reservations(): void {
       // Older waiters challenge every holder.
       const challenge = { metadata: { annotations: { [CHALLENGE_ANNOTATION]: '0a-1' } } };
       accepted(await other.merge(`${session}?fieldManager=leasehold-ask`, challenge));
+    });
+
+    test('a rejected release --force advises unreserve, which frees the lock', async () => {
+      const lock = uniqueName();
+      await reserve(step, lock);
+      // The guard has another rule for a lock that is only seconds old.
+      const forced = await eventually(async () => {
+        const { errors } = await start(person, 'release', lock, '--force', '--yes').finished;
+        expect(errors).toContain('Without that verb, end the reservation');
+        return errors;
+      });
+      const words = /leasehold (unreserve .*)$/m.exec(forced)?.[1]?.split(' ') ?? [];
+      const advised = await Program.start(words, { KUBECONFIG: person.kubeconfig }).finished;
+      expect(advised, advised.errors).toMatchObject({ code: 0 });
+      expect(await guarded.read(lock)).toBeUndefined();
     });
 
     test('the role gives no power over a session without the label', async () => {
