@@ -1,3 +1,4 @@
+import { holderOf } from '../diagnosis/holder/holder.ts';
 import { mapConcurrently } from '../util/map-concurrently.ts';
 import { linked, unlessAborted } from '../util/abort.ts';
 import { candidatesOf } from '../protocol/candidates.ts';
@@ -12,7 +13,7 @@ import type { LockSnapshot } from '../lock-server/server/queries.ts';
 import { lostLabel } from '../protocol/lost-label.ts';
 import { factsOf, type Facts, type SessionFacts } from './facts.ts';
 import { listPods, NO_PODS, type PodList } from './pod-list.ts';
-import { hasPodEntry } from './pod-locks.ts';
+import { hasPodEntry, type PodLockView } from './pod-locks.ts';
 import { serverLockFacts } from './served.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, View } from './views.ts';
@@ -232,10 +233,10 @@ function statusFields(view: View) {
   switch (view.kind) {
     case 'Lock': {
       const { state, permits, holding, waiting } = view;
-      const holders = view.holders.map((one) => ({ ...entryOf(one), fence: one.fencingToken }));
+      const holders = view.holders.map((one) => entryOf(one, one.fencingToken));
       const beyondQueue = view.pods?.beyondQueue.slice(0, MAX_WAITERS) ?? [];
       const queue = [
-        ...view.queue.map(entryOf),
+        ...view.queue.map((one) => entryOf(one)),
         ...beyondQueue.map(({ podLock, since, mode, permits: wanted }) => {
           const pod = podLock.namespace === view.namespace ? podLock.name : null;
           const entry = { ...UNKNOWN, process: podLock.name, pod, since, mode, permits: wanted };
@@ -273,21 +274,30 @@ function statusFields(view: View) {
       };
     }
     case 'State':
-      return { state: view.says, queue: view.queue.map(entryOf) };
+      return { state: view.says, queue: view.queue.map((one) => entryOf(one)) };
     default:
       return { state: view.kind };
   }
 }
 
-function entryOf(view: EntryView): StatusEntry {
+function entryOf(view: EntryView, fence: string | null = null): StatusEntry {
   const { process, pod, session, since, mode, permits, metadata } = view;
   const remainingSeconds = view.sessionRemainingSeconds;
-  const entry = { process, pod, session, since, remainingSeconds, mode, permits, metadata };
-  return withPodLock({ ...entry, fence: null }, view.podLock);
+  const entry = { process, pod, session, since, remainingSeconds, mode, permits, metadata, fence };
+  const holder = holderOf(view);
+  switch (holder.kind) {
+    case 'process':
+      return entry;
+    case 'pod':
+      return withPodLock(entry, holder.pod);
+    case 'reservation': {
+      const { owner, reason, fencingToken } = holder;
+      return { ...entry, fence: fencingToken ?? fence, reservation: { owner, reason } };
+    }
+  }
 }
 
-function withPodLock(entry: StatusEntry, podLock: EntryView['podLock']): StatusEntry {
-  if (!podLock) return entry;
+function withPodLock(entry: StatusEntry, podLock: PodLockView): StatusEntry {
   const { namespace, name, until, untilExited, atMostSeconds, job } = podLock;
   const container = untilExited === undefined ? {} : { untilExited };
   return {

@@ -58,7 +58,7 @@ export interface StatusEntry {
   readonly since: string | null;
   /**
    * Seconds until the process's session expires without a renewal. Negative if the session is overdue, and `null` if
-   * the process has ended. Also `null` for a `podLock`, which does not expire.
+   * the process has ended. Also `null` for a `podLock`, which does not expire. About 68 years for a `reservation`.
    */
   readonly remainingSeconds: number | null;
   /** `exclusive`, `shared` (a reader or a member) or `permit`. */
@@ -83,6 +83,8 @@ export interface StatusEntry {
     readonly job?: string;
     readonly atMostSeconds: number | null;
   };
+  /** Present if `leasehold reserve` has made this hold. It has no process, and lasts until `leasehold unreserve`. */
+  readonly reservation?: { readonly owner: string; readonly reason: string | null };
 }
 
 /** Reads the status of locks and other primitives without creating a session. */

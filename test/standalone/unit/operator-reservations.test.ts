@@ -12,6 +12,7 @@ const SWEEP_MS = 331_000;
 let world: OperatorWorld;
 /** Has reserved the lock `prod` under its own name. */
 let step: TestPod;
+let token: string;
 
 beforeEach(async () => {
   world = new OperatorWorld();
@@ -21,8 +22,22 @@ beforeEach(async () => {
   const settings = { namespace: 'default', identity, ttl: 15 };
   const client = new ClientCore(step.requests, deps, settings, () => undefined);
   const request = { name: leaseName('prod'), owner: 'step', reason: 'release 7' };
-  await world.time.settled(reserve(client.context, request));
+  const result = await world.time.settled(reserve(client.context, request));
+  token = 'reservation' in result ? result.reservation.fencingToken : '';
   await world.time.settled(client.close());
+});
+
+it('shows a reservation and its token in status(), beside a waiting process', async () => {
+  const lock = (await world.pod('waiter')).leasehold.lock('prod');
+  void lock.acquire();
+  await world.time.advance(SWEEP_MS);
+  const { holders, queue } = await world.time.settled(lock.status());
+  expect(holders).toMatchObject([
+    { fence: token, reservation: { owner: 'step', reason: 'release 7' } },
+  ]);
+  // `null` would mean that the holder has ended.
+  expect(holders[0]?.remainingSeconds).toBeGreaterThan(0);
+  expect(queue.map((entry) => 'reservation' in entry)).toEqual([false]);
 });
 
 it('keeps a reservation whose Pod is deleted, and reports nothing while nobody waits', async () => {
