@@ -1,10 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import { reserve } from '../../../src/admin/reservations/reserve.ts';
+import { unreserve } from '../../../src/admin/reservations/unreserve.ts';
 import { ClientCore } from '../../../src/client/client-core.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { EndedReservations } from '../../../src/operator/controllers/garbage-collection/ended-reservations.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { RESERVED_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { OperatorWorld, type TestPod } from './operator-world.ts';
 
 const SWEEP_MS = 331_000;
@@ -71,6 +73,34 @@ it('deletes an endless session without an entry only after it was revoked', asyn
   await world.time.advance(3 * SWEEP_MS);
   expect(world.leases('session')).toHaveLength(1);
   await world.patchLease(world.sessionOf('step').name, { spec: { holderIdentity: '' } });
+  await world.time.advance(2 * SWEEP_MS);
+  expect(world.leases('session')).toEqual([]);
+});
+
+it.each([true, false])(
+  'frees the lock of a deleted session; the operator has seen that session: %s',
+  async (hasSeen) => {
+    const operator = world.operator();
+    if (hasSeen) {
+      operator.lead();
+      await world.time.advance(SWEEP_MS);
+    }
+    await world.deleteLease(world.sessionOf('step').name);
+    if (!hasSeen) operator.lead();
+    await world.time.advance(10_000);
+    expect(world.leases('lock')).toHaveLength(1);
+    await world.time.advance(2 * SWEEP_MS);
+    expect(world.leases('lock')).toEqual([]);
+  },
+);
+
+it('deletes a revoked session whose annotation was removed', async () => {
+  world.leader();
+  const { name } = world.sessionOf('step');
+  await world.patchLease(name, { metadata: { annotations: { [RESERVED_ANNOTATION]: null } } });
+  await world.time.advance(SWEEP_MS);
+  const context = { api: leaseApi(step.requests, 'default', 1_000), clock: step.host };
+  await world.time.settled(unreserve(context, 'prod', 'step'));
   await world.time.advance(2 * SWEEP_MS);
   expect(world.leases('session')).toEqual([]);
 });

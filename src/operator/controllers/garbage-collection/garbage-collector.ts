@@ -1,3 +1,4 @@
+import { NEVER_EXPIRES } from '../../../protocol/record.ts';
 import { deleteRevokedSession, revoke } from '../../../session/revoke.ts';
 import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
 import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
@@ -9,7 +10,7 @@ import {
   renewedAtServer,
   seemsRestored,
 } from '../../../protocol/session-lease.ts';
-import { reservationOf } from '../../../protocol/reservation.ts';
+import { storedReservation, wasConverted } from '../../../protocol/reservation.ts';
 import { readSession } from '../../../session/liveness/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';
@@ -173,7 +174,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       for (const key of present) seen.add(key);
       await this.#missing.drop(locks, {
         isListed: (session) => present.has(sessionKey(session)),
-        ttlOf: (session) => this.#ttls.get(sessionKey(session))?.ttl ?? 0,
+        ttlOf: (session) => this.#knownTtl(session, { hasEnded: true }),
       });
     }
     if (done) this.#forget(seen);
@@ -212,7 +213,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
         present !== undefined && !isSuspect && !seemsRestored(lease) && mayRunIn(present, lease),
       blank: isSessionRevoked(lease) ? { ...lease, metadata } : undefined,
       ofPod: isPodSession(lease) ? { ...lease, metadata } : undefined,
-      isReservation: reservationOf(lease) !== undefined,
+      isReservation: wasConverted(lease),
       suspect: isSuspect ? { lease, pod } : undefined,
     };
   }
@@ -223,7 +224,9 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    */
   #withTtl(listedSession: ListedSession): ListedSession {
     const key = sessionKey(listedSession.session);
-    const known = this.#ttls.get(key)?.ttl ?? 0;
+    const known = this.#knownTtl(listedSession.session, {
+      hasEnded: listedSession.blank !== undefined,
+    });
     const ttl = Math.max(
       listedSession.ttl,
       known,
@@ -234,6 +237,12 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       ttl: Number.isFinite(ttl) ? ttl : known,
     });
     return { ...listedSession, ttl };
+  }
+
+  /** The endless TTL of a reservation counts only until its session is revoked or deleted. */
+  #knownTtl(session: SessionRef, { hasEnded }: { readonly hasEnded: boolean }): number {
+    const ttl = this.#ttls.get(sessionKey(session))?.ttl ?? 0;
+    return hasEnded && ttl === NEVER_EXPIRES * 1_000 ? 0 : ttl;
   }
 
   async #collect(
@@ -281,7 +290,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       await settler.settleLocksOf(session);
       return;
     }
-    const lock = reservationOf(lease)?.lock;
+    const lock = storedReservation(lease)?.lock;
     const isDue =
       lock === undefined
         ? revokedMs > KEEP_REVOKED_MS
