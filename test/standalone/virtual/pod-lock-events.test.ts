@@ -1,6 +1,11 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { reserve } from '../../../src/admin/reservations/reserve.ts';
+import { unreserve } from '../../../src/admin/reservations/unreserve.ts';
+import { ClientCore } from '../../../src/client/client-core.ts';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { podLockNotices } from '../../../src/operator/events/pod-lock-notices.ts';
-import { intercept, type TestOperator } from '../unit/operator-world.ts';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { intercept, type TestOperator, type TestPod } from '../unit/operator-world.ts';
 import { JobLockWorld, refused } from './job-lock-world.ts';
 
 let world: JobLockWorld;
@@ -28,6 +33,41 @@ test('a Job gets one Event for all its waiting Pods, and another when it gets th
     'WaitingForLock: waiting for lock database, held by Pod holder',
     expect.stringMatching(/^LockAcquired: acquired lock database/),
   ]);
+});
+
+describe('behind a reservation', () => {
+  const HELD = 'waiting for lock database, held by a reservation of alice ("demo")';
+  let step: TestPod;
+
+  beforeEach(async () => {
+    step = world.process('alice', '');
+    const deps = { clock: step.host, random: world.nextRandom, observe: () => undefined };
+    const identity = { name: 'alice', owner: undefined, isReservation: true };
+    const settings = { namespace: 'default', identity, ttl: 15 };
+    const client = new ClientCore(step.requests, deps, settings, () => undefined);
+    const request = { name: leaseName('database'), owner: 'alice', reason: 'demo' };
+    await world.time.settled(reserve(client.context, request));
+    await world.time.settled(client.close());
+  });
+
+  test('the first Event of a Pod and its Job names the owner, and the command that lets the Pod start', async () => {
+    world.job('job');
+    await world.podsOfJobs('job-1');
+    await world.time.advance(21_000);
+    const event = `WaitingForLock: ${HELD}; if alice has finished, end the reservation: leasehold unreserve database --owner alice -n default`;
+    expect([eventsOf('Pod', 'job-1'), eventsOf('Job', 'job')]).toEqual([[event], [event]]);
+    const context = { api: leaseApi(step.requests, 'default', 1_000), clock: step.host };
+    await world.time.settled(unreserve(context, 'database', 'alice'));
+    await world.idle();
+    expect(eventsOf('Job', 'job').at(-1)).toMatch(/^LockAcquired: /);
+  });
+
+  test('Jobs that do not wait at all name the owner in their failure', async () => {
+    const jobs = ['a', 'b'].map((name) => world.job(name, { 'max-wait': '0s' }));
+    await world.podsOfJobs('a-1', 'b-1');
+    await world.time.advance(5_000);
+    for (const { status } of jobs) expect(status.conditions[0]?.message).toContain(HELD);
+  });
 });
 
 test('the Events of waiting Pods and Jobs share the limit of 30 a second', async () => {

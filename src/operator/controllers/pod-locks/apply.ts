@@ -66,9 +66,10 @@ async function start({ deps, lock }: LockState, pod: LockingPod, fence: bigint):
 async function timeOut(state: LockState, step: Timeout): Promise<void> {
   const { record } = state.known;
   state.processes.markBlockers(record);
+  await state.processes.identify(record);
   const shown = state.deps.access.mayInspect(step.pod, record) ? record : undefined;
   try {
-    await state.jobs.timeOut(step, timeoutText(step, shown));
+    await state.jobs.timeOut(step, timeoutText(step, shown, state.processes.holderOf));
   } catch (error) {
     state.failedTimeouts.set(step.pod.uid, step.cause);
     throw error;

@@ -99,6 +99,7 @@ async function runRounds(
   state.isQuotaFull = overQuota.size > 0 || isPostponed;
   // After any other failure, a write that names one of the sessions may still take effect.
   if (state.isQuotaFull && overQuota.size === failed.size) await discardUnusedSessions(state);
+  if (state.isAwaited) await processes.identify(known.record);
   const observeAt = processes.observe(state.isAwaited ? known.record : undefined);
   const isDone = failed.size === 0 && !isPostponed;
   return { isDone, requeueAt: Math.min(requeueAt, observeAt) };

@@ -1,9 +1,10 @@
 import { commandText } from '../../../cli-runtime/output/command-line.ts';
+import { holderOfEntry } from '../../../diagnosis/holder/holder.ts';
 import { Confirmation } from '../../../diagnosis/pod-locks/confirmation.ts';
 import { confirmationKey } from '../../../diagnosis/pod-locks/kinds.ts';
 import type { LocatedProblem } from '../../../diagnosis/pod-locks/problems.ts';
 import { standbyHint } from '../../../diagnosis/pod-locks/rollout.ts';
-import { remedyText } from '../../../diagnosis/problem.ts';
+import { remedyText, type Remedy } from '../../../diagnosis/problem.ts';
 import type { Notice } from '../../../kube/kubernetes-events.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import {
@@ -23,7 +24,7 @@ import type { Report } from '../../events/report.ts';
 import { takeFairly } from '../../fair-scheduler.ts';
 import type { LockAccess } from './lock-access.ts';
 import type { LockState } from './lock-state.ts';
-import { blockerText, holdersText, lockText } from './wait-text.ts';
+import { blockerText, holdersText, lockText, reservationHint } from './wait-text.ts';
 
 const SCAN_INTERVAL_MS = 2_000;
 /** Limits the Events to 30 per second, given `SCAN_INTERVAL_MS`. That is below the rate limit of `EventWriter`. */
@@ -114,14 +115,17 @@ export class PodEvents {
       yield { pod, notice: warning('JobLocksDisabled', JOB_LOCKS_DISABLED), updateMs: REFRESH_MS };
     }
     for (const lock of locks) {
-      const holders = lock.record ? holdersText(lock.record) : '';
-      const facts = this.#states.get(keyOfName({ ...lock, name: lock.lease }))?.facts(clock.now());
+      const state = this.#states.get(keyOfName({ ...lock, name: lock.lease }));
+      const holderOf = state?.processes.holderOf ?? holderOfEntry;
+      const holders = lock.record ? holdersText(lock.record, holderOf) : '';
+      const hint = lock.record && reservationHint(lock.record, holderOf);
+      const facts = state?.facts(clock.now());
       for (const [position, pod] of lock.waiting.entries()) {
         const obstacle = facts && obstacleOf(facts, pod);
         const why = obstacle && OBSTACLE_TEXTS[obstacle];
         const notice = why
           ? waiting(`${lockText(pod, lock)}; ${why}`)
-          : this.#whyWaiting(pod, lock, holders);
+          : this.#whyWaiting(pod, lock, holders, hint);
         if (notice)
           yield { pod, notice, updateMs: position < UPDATED_PODS ? UPDATE_MS : REFRESH_MS };
       }
@@ -158,7 +162,12 @@ export class PodEvents {
     return !isWaiting(pod) || this.#access.mayInspect(pod, record);
   }
 
-  #whyWaiting(pod: WaitingPod, lock: PodLockState, holders: string): Notice | undefined {
+  #whyWaiting(
+    pod: WaitingPod,
+    lock: PodLockState,
+    holders: string,
+    reserved: Remedy | undefined,
+  ): Notice | undefined {
     const name = lockText(pod, lock);
     if (!isWatched(this.#context, lock.namespace)) {
       const message = `cannot use ${name}, because the operator does not watch that namespace. To fix: add it to the operator's namespaces`;
@@ -182,9 +191,11 @@ export class PodEvents {
     if (!lock.record) return undefined;
     if (!this.#hasAccess(pod, lock)) return waiting(name);
     const hint = standbyHint(lock, pod);
-    return waiting(
-      `${name}, ${holders}${blockerText(lock.record, pod)}${hint === undefined ? '' : `. ${remedyText(hint, commandText)}`}`,
-    );
+    const advice = [
+      reserved ? `; ${remedyText(reserved, commandText)}` : '',
+      hint ? `. ${remedyText(hint, commandText)}` : '',
+    ];
+    return waiting(`${name}, ${holders}${blockerText(lock.record, pod)}${advice.join('')}`);
   }
 }
 
