@@ -90,10 +90,9 @@ export function reservations(): void {
       const lock = uniqueName();
       await reserve(step, lock);
       // The guard has another rule for a lock that is only seconds old.
-      const forced = await eventually(async () => {
+      const forced = await eventually('the advice', async () => {
         const { errors } = await start(person, 'release', lock, '--force', '--yes').finished;
-        expect(errors).toContain('Without that verb, end the reservation');
-        return errors;
+        return errors.includes('Without that verb, end the reservation') ? errors : undefined;
       });
       const words = /leasehold (unreserve .*)$/m.exec(forced)?.[1]?.split(' ') ?? [];
       const advised = await Program.start(words, { KUBECONFIG: person.kubeconfig }).finished;

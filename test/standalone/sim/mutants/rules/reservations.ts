@@ -91,7 +91,7 @@ export const reservations: Rules = {
     without: 'A delayed conversion reserves the lock after `unreserve` has succeeded.',
     file: 'src/admin/reservations/unreserve.ts',
     find: '() => true',
-    replace: '(lease) => reservationOf(lease) !== undefined',
+    replace: 'wasConverted',
     shownBy,
   },
   'unreserve-ends-any-owner': {
