@@ -24,7 +24,7 @@ export interface ProcessHolder {
 }
 
 /** A Pod for which the operator holds the lock. */
-export interface PodHolder<Pod extends PodRef = PodRef> {
+interface PodHolder<Pod extends PodRef = PodRef> {
   readonly kind: 'pod';
   readonly session: string;
   readonly pod: Pod;
