@@ -380,8 +380,8 @@ export class Snapshot {
   }
 
   holderOf(session: SessionFacts): Holder {
-    const { namespace, lease, uid, process, pod, lockingPod } = session;
-    const hold = this.#locksBySession.get(sessionKey(namespace, lease, uid))?.firstHold;
+    const { namespace, lease, uid, process, pod, lockingPod, reserved } = session;
+    const hold = reserved && this.#locksBySession.get(sessionKey(namespace, lease, uid))?.firstHold;
     const owner = { process, pod, ...reservationFields(session, hold) };
     return holderOfSession({ namespace, lease, podLock: lockingPod !== undefined, ...owner });
   }
