@@ -25,7 +25,7 @@ export const repair: Rules = {
     rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
     without:
       'A person sees a dead session, which then renews. It is revoked while its owner holds locks.',
-    file: 'src/admin/repair/revoke.ts',
+    file: 'src/session/revoke.ts',
     find: 'alive || heartbeat(lease, uid) === shown',
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
@@ -66,7 +66,7 @@ export const repair: Rules = {
     rule: 'others learn it by a challenge at their next renewal',
     without: 'A holder that does not watch its lock keeps working until its own release.',
     file: 'src/admin/repair/release-by-force.ts',
-    find: '[CHALLENGE_ANNOTATION]: holder.id',
+    find: '[CHALLENGE_ANNOTATION]: attempt',
     replace: "[CHALLENGE_ANNOTATION]: ''",
     shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
   },
