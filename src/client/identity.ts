@@ -24,6 +24,8 @@ export interface Identity {
   readonly isUnverified?: boolean;
   /** Whether this is `leasehold reserve`, whose sessions have a label that lets `unreserve` end them. */
   readonly isReservation?: boolean;
+  /** Limits how many characters of `name` start the name of a session. */
+  readonly maxPrefixLength?: number;
 }
 
 /** The JWT claims that identify the Pod in a service account token. */

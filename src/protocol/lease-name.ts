@@ -57,8 +57,8 @@ export function leaderLabelValue(lease: string): string {
 }
 
 /** Derives the start of a session's name from the name of its Pod or host. */
-export function sessionPrefix(host: string): string {
-  const slug = slugOf(host, 200);
+export function sessionPrefix(host: string, maxLength = Infinity): string {
+  const slug = slugOf(host, Math.min(maxLength, 200));
   return slug === '' ? 'host' : slug;
 }
 

@@ -30,6 +30,8 @@ export interface SessionOptions {
   readonly principal?: Principal;
   readonly container?: string | undefined;
   readonly isReservation?: boolean;
+  /** Limits how many characters of the identity start the name of a session. */
+  readonly maxPrefixLength?: number;
   /** Reports this process's sessions and lock attempts to the supervisor (`leasehold run`), if there is one. */
   readonly announcer?: Announcer | undefined;
   /** The session ends after it has been idle for this many ms, or up to twice as long. */
@@ -243,7 +245,7 @@ export class Sessions {
     if (backoff) await backoff;
     if (isAborted(this.#closing.signal)) throw closed();
     const suffix = randomHex(random);
-    const name = `${sessionPrefix(this.#options.identity)}-${suffix}`;
+    const name = `${sessionPrefix(this.#options.identity, this.#options.maxPrefixLength)}-${suffix}`;
     const creation = new SessionCreation(this.#api, clock);
     const { principal } = this.#options;
     const { namespace } = this.#api;

@@ -7,7 +7,7 @@ import { print } from '../../cli-runtime/output/stdout.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printLines, printMessage } from '../../cli-runtime/stderr.ts';
 import { ClientCore } from '../../client/client-core.ts';
-import { podClaims } from '../../client/identity.ts';
+import { podClaims, type Identity } from '../../client/identity.ts';
 import { unreserveCommand } from '../../diagnosis/remedies.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { leaseApi, WRITE_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
@@ -18,6 +18,7 @@ import { checkOwner } from '../../protocol/reservation.ts';
 import { linked, rejectOnAbort } from '../../util/abort.ts';
 import { limitOf, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
+import { reservationIdentity } from '../reservations/identity.ts';
 import { reserve, type ReserveResult } from '../reservations/reserve.ts';
 import { deleteSessions, unreserve } from '../reservations/unreserve.ts';
 import { rejectInternalLock } from './reject-partition.ts';
@@ -43,7 +44,7 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
   const timeoutMs = limitOf(flags.timeout, '--timeout');
   const signals = new SignalHandling();
   const cluster = await rejectOnAbort(openCluster(flags), signals.waiting);
-  const client = await clientOf(cluster, owner, ttl);
+  const client = await clientOf(cluster, reservationIdentity(owner, reason), ttl);
   const { recovery } = client.locks;
   signals.waiting.addEventListener('abort', () => recovery.cancel());
   const timeout = new AbortController();
@@ -71,12 +72,11 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
   }
 }
 
-/** The session names no Pod and is unknown to a supervisor, because it must outlive both. */
-async function clientOf(cluster: Cluster, owner: string, ttl: number): Promise<ClientCore> {
+async function clientOf(cluster: Cluster, identity: Identity, ttl: number): Promise<ClientCore> {
   const { access, transport, namespace, clock } = cluster;
   const settings = {
     namespace,
-    identity: { name: owner, owner: undefined, isReservation: true },
+    identity,
     ttl,
     principal: new Principal(podClaims(await access.authorization(false))?.uid),
   };

@@ -49,7 +49,7 @@ export type ReserveResult =
 /**
  * Waits for the lock like any client, and then makes the session endless.
  *
- * @param context - of a client whose identity has `isReservation`, and that is used for nothing else
+ * @param context - of a client with a `reservationIdentity()`, which is used for nothing else
  * @throws LeaseholdError `UNKNOWN_OUTCOME`. After any other error, this call has reserved nothing
  */
 export function reserve(context: LockContext, request: ReserveRequest): Promise<ReserveResult> {

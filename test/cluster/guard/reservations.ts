@@ -16,6 +16,9 @@ type User = Pick<Pod, 'kubeconfig'>;
 
 const ROLE = 'leasehold-guard-reserve';
 
+const roleRules = () =>
+  find(manifestsOf('deploy/guard/rbac.yaml'), 'ClusterRole', ROLE).rules ?? [];
+
 function start({ kubeconfig }: User, ...words: readonly string[]): Program {
   return Program.start(['-n', guarded.namespace, ...words], { KUBECONFIG: kubeconfig });
 }
@@ -41,7 +44,7 @@ export function reservations(): void {
 
     beforeAll(async () => {
       const { cluster, namespace } = guarded;
-      const { rules = [] } = find(manifestsOf('deploy/guard/rbac.yaml'), 'ClusterRole', ROLE);
+      const rules = roleRules();
       step = await guarded.pod('step', 'ci');
       await cluster.grant(namespace, { kind: 'ServiceAccount', name: 'ci', namespace }, rules);
       await cluster.grant(namespace, { kind: 'User', name: 'ann' }, [
@@ -70,6 +73,24 @@ export function reservations(): void {
         undefined,
         undefined,
       ]);
+    });
+
+    test.each([
+      ['an owner of 244 characters', 'o'.repeat(244), ''],
+      ['a long owner with a reason', 'o'.repeat(150), 'r'.repeat(82)],
+    ])('%s can wait for a lock, as a user with a long name', async (_, owner, reason) => {
+      const [lock, name] = [uniqueName(), uniqueName().padEnd(130, 'u')];
+      const rules = [...applicationRules(), ...roleRules()];
+      await guarded.cluster.grant(guarded.namespace, { kind: 'User', name }, rules);
+      const user = { kubeconfig: guarded.cluster.kubeconfigPath };
+      await reserve(step, lock);
+      const flags = [lock, '--owner', owner, '--as', name];
+      const waiter = start(user, 'reserve', ...flags, '--reason', reason, '--ttl', LONG_TTL);
+      await waiter.printedToStderr(/is taken: waiting for it/);
+      await unreserve(step, lock);
+      expect(await waiter.finished).toMatchObject({ code: 0 });
+      const { errors } = await start(user, 'unreserve', ...flags).finished;
+      expect(errors).toContain(`${owner} has released lock`);
     });
 
     test('without the role, both commands fail at once and name it', async () => {
