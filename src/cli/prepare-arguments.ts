@@ -34,7 +34,10 @@ export function prepareArguments(program: Command, given: readonly string[]): Pr
   const hasNameAndCommand = position === 1;
   return {
     words: [command.name(), ...own.flatMap(splitAtEquals), ...child.flatMap((one) => one.words)],
-    warnings: hasNameAndCommand ? [...takenFlags(child), ...misplacedName(own)] : [],
+    warnings: [
+      ...own.flatMap((token) => swallowedFlag(options, token)),
+      ...(hasNameAndCommand ? [...takenFlags(child), ...misplacedName(own)] : []),
+    ],
   };
 }
 
@@ -81,6 +84,17 @@ function splitAtEquals({ flag, words }: Token): readonly string[] {
   if (flag === undefined || flag.startsWith('--')) return words;
   const [, value] = /^=(.+)$/s.exec(words[0].slice(flag.length)) ?? [];
   return value === undefined ? words : [flag, value];
+}
+
+/** In `--reason $UNSET --try`, the next flag becomes the value. The warning omits that flag's own value. */
+function swallowedFlag(options: readonly Option[], { flag, words: [, value] }: Token): string[] {
+  // A text such as "-no deploys today" only starts like a flag.
+  if (flag === undefined || value === undefined || !/^-[^\s=]+(?:=|$)/.test(value)) return [];
+  const swallowed = flagOf(options, value)?.flag;
+  if (swallowed === undefined) return [];
+  return [
+    `'${swallowed}' is used as the value of '${flag}', not as a flag. If that value comes from a variable, check that it is set, and put it in double quotes`,
+  ];
 }
 
 /** Without `--`, Commander also parses the command's words. The warning omits values, which may be secrets. */

@@ -53,6 +53,32 @@ test.each(['exec -- nice tool', 'elect --http :4040 -- nice'])(
 );
 
 test.each([
+  ['reserve db --owner ann --reason --namespace=billing', '--namespace', '--reason'],
+  ['reserve db --owner ann --reason --try', '--try', '--reason'],
+  ['release db --ask --reason --dry-run', '--dry-run', '--reason'],
+  ['pause report --reason -nbilling', '-n', '--reason'],
+  ['elect db --value --leader-label -- tool', '--leader-label', '--value'],
+  ['elect db --identity --as=ann -- tool', '--as', '--identity'],
+  ['exec db --metadata --context=prod -- tool', '--context', '--metadata'],
+])('warns that "%s" takes %s for a value', (line, swallowed, flag) => {
+  expect(prepare(line)).toEqual({
+    words: line.split(' '),
+    warnings: [expect.stringContaining(`'${swallowed}' is used as the value of '${flag}'`)],
+  });
+});
+
+test.each(['', '-no deploys today', '--try again later'])(
+  'does not take the reason "%s" for a flag',
+  (reason) => {
+    expect(prepareArguments(program, ['reserve', 'db', '--reason', reason]).warnings).toEqual([]);
+  },
+);
+
+test.each([
+  'reserve db --reason=--try',
+  'reserve db --reason --force',
+  'elect db --priority -1',
+  'exec db -- tool --metadata --try',
   'exec db tool argument -1',
   'exec db --try -- tool -n 1 -- more',
   'exec -- -x1 tool',
