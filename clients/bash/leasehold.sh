@@ -103,6 +103,7 @@ _leasehold_supervise() {
   if [[ ${2-} == -- ]]; then set -- "$1" "${@:3}"; fi
   if [[ $lh_wait == 0 ]]; then lh_wait=0s; fi
   if [[ $# -lt 2 ]] || ! _leasehold_duration "$lh_wait"; then
+    if [[ $# -ge 2 ]]; then _leasehold_warn "--wait '$lh_wait' is not a duration such as 500ms, 30s or 1h30m."; fi
     echo 'usage: leasehold_run [--wait 30s] [--PARAMETER VALUE]... LOCK COMMAND [ARGUMENT]...' >&2
     exit 64
   fi

@@ -31,6 +31,7 @@ export function addClusterOptions(command: Command): Command {
   command.option(
     '-n, --namespace <name>',
     'namespace of the Lease (default: that of the context or the Pod)',
+    namespaceOf,
   );
   return addKubeconfigOptions(command)
     .addOption(new Option('--cluster <name>', 'kubeconfig cluster to use').hideHelp())
@@ -45,6 +46,11 @@ export function addClusterOptions(command: Command): Command {
     .addOption(
       new Option('--request-timeout <duration>', 'timeout of each API request').hideHelp(),
     );
+}
+
+/** Commander passes on the `=` of `-n=$UNSET`. The error should show the empty value, as for `--namespace=`. */
+export function namespaceOf(value: string): string {
+  return value === '=' ? '' : value;
 }
 
 export function repeated(value: string, before: readonly string[] | undefined): readonly string[] {

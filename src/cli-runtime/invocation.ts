@@ -3,7 +3,10 @@ import { delimiter, join, sep } from 'node:path';
 import { invocation, setInvocation } from './output/command-line.ts';
 
 const COMMAND =
-  /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|probe|release|reserve|resign|resize|resume|revoke|run|server|sidecar|trigger|unreserve|watch)\b)/g;
+  /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|probe|release|reserve|resign|resize|resume|revoke|run|server|sidecar|trigger|unreserve|watch)\b)/;
+/** A quoted value after a flag or after `leasehold VERB`, such as the owner `'leasehold run 12'`. */
+const QUOTED_ARGUMENT = /(?<=(?: -[a-z-]+|\bleasehold [a-z]+) \$?)'(?:'\\''|[^'])*'/;
+const ARGUMENT_OR_COMMAND = new RegExp(`(${QUOTED_ARGUMENT.source})|${COMMAND.source}`, 'g');
 
 /** Records how the user invokes this program, such as `npx leasehold`. */
 export function setProgramName(words: string): void {
@@ -12,7 +15,10 @@ export function setProgramName(words: string): void {
 
 /** Rewrites the leasehold commands in the text to match how the user invokes this program, such as `npx leasehold`. */
 export function withProgramName(text: string): string {
-  return text.replace(COMMAND, `${invocation().program} `);
+  return text.replace(
+    ARGUMENT_OR_COMMAND,
+    (_, argument: string | undefined) => argument ?? `${invocation().program} `,
+  );
 }
 
 /**

@@ -60,6 +60,7 @@ describe.concurrent('leasehold_run in bash', () => {
     const held = await lock.acquire();
     const typo = runInBash(sidecar.url, '--wait', '1m30m', lock.name, 'true');
     expect((await typo.finished).code).toBe(64);
+    expect((await typo.finished).errors).toContain("--wait '1m30m' is not a duration");
     const { finished } = runInBash(sidecar.url, '--wait', '5m30s', lock.name, 'true');
     const queued = untilWaitedFor(lock).then(() => 'queued');
     expect(await Promise.race([queued, finished])).toBe('queued');

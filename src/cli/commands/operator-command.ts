@@ -1,6 +1,10 @@
 import type { Command } from 'commander';
 import { invalid } from '../../util/errors.ts';
-import { addKubeconfigOptions, repeated } from '../../cli-runtime/connection-options.ts';
+import {
+  addKubeconfigOptions,
+  namespaceOf,
+  repeated,
+} from '../../cli-runtime/connection-options.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { portOf } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
@@ -64,7 +68,7 @@ export function addOperatorCommand(program: Command): void {
     .option(
       '-n, --namespace <name>',
       'namespace to watch; may be repeated (default: all)',
-      repeated,
+      (value, before: readonly string[] | undefined) => repeated(namespaceOf(value), before),
     )
     .option(
       '--election-namespace <name>',

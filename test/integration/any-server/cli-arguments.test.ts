@@ -62,3 +62,9 @@ test.each([
   expect(ended).toMatchObject({ code: 64, output: '' });
   expect(ended.errors).toContain(flag);
 });
+
+test.each(['ls', 'operator'])('%s rejects -n= as an empty namespace', async (command) => {
+  const { code, errors } = await Program.start([command, '-n='], fixture().environment).finished;
+  expect(code).toBe(64);
+  expect(errors).toContain('namespace "" is not');
+});

@@ -11,6 +11,7 @@ import { Command } from 'commander';
 import { load } from 'js-yaml';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { COMMANDS } from '../../../src/cli/commands.ts';
+import { cmd } from '../../../src/cli-runtime/output/command-line.ts';
 import { isLocal, withProgramName, setProgramName } from '../../../src/cli-runtime/invocation.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from './local-server.ts';
@@ -236,6 +237,12 @@ it('suggested commands start with npx if leasehold is installed only in a projec
   }
   const inPod = 'kubectl exec web-1 -- leasehold doctor';
   expect(withProgramName(inPod)).toBe(inPod);
+  for (const name of ['leasehold run 12', "Ann's leasehold run 12", 'leasehold run 12\r']) {
+    const command = cmd`leasehold unreserve ${name} --owner ${name}`;
+    expect(withProgramName(`${command}; then see 'leasehold ls'`)).toBe(
+      `${command}; then see 'npx leasehold ls'`,
+    );
+  }
 
   const project = files.path('node_modules/.bin');
   mkdirSync(project, { recursive: true });
