@@ -91,8 +91,9 @@ export function plainExitCodesHelp(own: readonly ExitCodeHelp[]): string {
   return section('0, or', [...COMMON, ...own]);
 }
 
+/** A later meaning of a code replaces an earlier one. */
 function section(first: string, meanings: readonly ExitCodeHelp[]): string {
-  const sorted = meanings.toSorted(([a], [b]) => Number.parseInt(a) - Number.parseInt(b));
+  const sorted = [...new Map(meanings)].sort(([a], [b]) => Number.parseInt(a) - Number.parseInt(b));
   const lines = sorted.flatMap(([code, meaning]) =>
     wrapped(meaning, COLUMNS - INDENT).map(
       (line, index) => (index === 0 ? `  ${code}` : '').padEnd(INDENT) + line,

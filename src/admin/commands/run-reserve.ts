@@ -4,12 +4,14 @@ import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from '../../cli-runtime/exit-co
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { commandText, withConnectionFlags } from '../../cli-runtime/output/command-line.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
+import { permitsFailure } from '../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printLines, printMessage } from '../../cli-runtime/stderr.ts';
 import { ClientCore } from '../../client/client-core.ts';
 import { podClaims, type Identity } from '../../client/identity.ts';
 import { unreserveCommand } from '../../diagnosis/remedies.ts';
 import type { Cluster } from '../../kube/cluster.ts';
+import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { leaseApi, WRITE_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 import { guardRejectsDuration, guardReportsHeld, Principal } from '../../kube/principal.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
@@ -18,7 +20,10 @@ import { checkOwner } from '../../protocol/reservation.ts';
 import { linked, rejectOnAbort } from '../../util/abort.ts';
 import { limitOf, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
+import { warnIfInvisible } from '../../util/invisible-characters.ts';
 import { reservationIdentity } from '../reservations/identity.ts';
+import { ownerWarning, presentOwnersLines } from '../reservations/messages.ts';
+import { presentOwners } from '../reservations/present-owners.ts';
 import { reserve, type ReserveResult } from '../reservations/reserve.ts';
 import { deleteSessions, unreserve } from '../reservations/unreserve.ts';
 import { rejectInternalLock } from './reject-partition.ts';
@@ -40,6 +45,7 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
   const name = leaseName(lock);
   checkOwner(owner);
   checkReason(reason ?? '');
+  warnAboutNames(lock, owner);
   const ttl = ttlSeconds(flags.ttl, '--ttl');
   const timeoutMs = limitOf(flags.timeout, '--timeout');
   const signals = new SignalHandling();
@@ -59,6 +65,7 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
     return await report(result, lock, flags);
   } catch (error) {
     if (!isLeaseholdError(error)) throw error;
+    if (error.code === 'PERMITS_DISAGREE') throw permitsFailure(error, lock, permits, cluster);
     if (error.code !== 'UNKNOWN_OUTCOME')
       throw guardRejectsDuration(error.message) ? lacksVerb(cluster) : error;
     printLines([
@@ -70,6 +77,12 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
   } finally {
     await client.close();
   }
+}
+
+function warnAboutNames(lock: string, owner: string): void {
+  warnIfInvisible(lock);
+  const warning = ownerWarning(owner);
+  if (warning !== undefined) printMessage(warning);
 }
 
 async function clientOf(cluster: Cluster, identity: Identity, ttl: number): Promise<ClientCore> {
@@ -122,6 +135,7 @@ export async function runUnreserve(lock: string, flags: UnreserveFlags): Promise
   const { owner } = flags;
   const { lease } = leaseName(lock);
   checkOwner(owner);
+  warnAboutNames(lock, owner);
   const cluster = await openCluster(flags);
   const { transport, namespace, clock } = cluster;
   const context = { api: leaseApi(transport, namespace, WRITE_TIMEOUT_MS), clock };
@@ -129,10 +143,11 @@ export async function runUnreserve(lock: string, flags: UnreserveFlags): Promise
     const result = await unreserve(context, lease, owner);
     const messages = {
       released: `${owner} has released lock ${lock}`,
-      cancelled: `cancelled the wait of ${owner} for lock ${lock}`,
+      cancelled: `removed ${owner} from the queue of lock ${lock}. If that run of reserve is cut off from the API server, it may queue again: stop it, and then repeat this command`,
       'not-reserved': `${owner} has not reserved lock ${lock} in namespace ${namespace}`,
     };
     printMessage(messages[result.kind]);
+    if (result.kind === 'not-reserved') await printPresentOwners(context, lease);
     await deleteSessions(context, result);
     return 0;
   } catch (error) {
@@ -144,6 +159,18 @@ export async function runUnreserve(lock: string, flags: UnreserveFlags): Promise
       commandText(unreserveCommand({ lock: lease, owner }, namespace)),
     ]);
     return EXIT_OF_ERROR[error.code];
+  }
+}
+
+/** This is only a hint, so a failed read is not retried and does not change the exit code. */
+async function printPresentOwners(context: CasContext, lock: string): Promise<void> {
+  try {
+    const owners = await presentOwners({ ...context, timeoutMs: 0 }, lock);
+    const lines = presentOwnersLines(owners, lock, context.api.namespace);
+    if (lines.length > 0) printLines(lines);
+  } catch (error) {
+    if (!isLeaseholdError(error)) throw error;
+    printMessage(`the lock may have other owners: ${error.message}`);
   }
 }
 

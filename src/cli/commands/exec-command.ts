@@ -17,10 +17,11 @@ import {
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/command-guard.ts';
 import { exitCodeOfError, reasonOf } from '../../cli-runtime/exit-code-of.ts';
+import { permitsFailure } from '../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
-import { permitsOf } from './permits-option.ts';
+import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
 
 interface ExecFlags extends ConnectionFlags, SignalFlags {
   readonly timeout?: string;
@@ -97,6 +98,7 @@ Examples
 `;
 
 const EXIT_CODES = exitCodesHelp([
+  PERMITS_EXIT_CODE,
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
   ['79', 'the lock was lost, so the command was ended'],
@@ -181,6 +183,8 @@ async function execute(
     } catch (error) {
       // Report a timeout at once. `close()` may now wait for a dead holder, and a signal only ends that wait.
       if (isLeaseholdError(error, 'TIMEOUT')) return exitCodeOfError(error);
+      if (isLeaseholdError(error, 'PERMITS_DISAGREE'))
+        throw permitsFailure(error, name, flags.permits, leasehold);
       throw error;
     } finally {
       await leasehold.close();

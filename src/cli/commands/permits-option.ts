@@ -1,5 +1,11 @@
 import { InvalidArgumentError } from 'commander';
+import type { ExitCodeHelp } from '../../cli-runtime/exit-codes.ts';
 import { isPermits } from '../../protocol/permits.ts';
+
+export const PERMITS_EXIT_CODE: ExitCodeHelp = [
+  '70',
+  'others use the lock with different --permits, the API server has sent an unexpected response, or leasehold itself failed',
+];
 
 /** Parses the value of `--permits`. */
 export function permitsOf(text: string): number {

@@ -2,7 +2,7 @@ import { Option, type Command } from 'commander';
 import type { ReserveFlags, UnreserveFlags } from '../../admin/commands/run-reserve.ts';
 import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { permitsOf } from './permits-option.ts';
+import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
 
 const RESERVE_MANUAL = `
 Waits in the lock's queue, prints the fencing token, and exits. The lock then
@@ -25,12 +25,15 @@ Examples
 `;
 
 const UNRESERVE_MANUAL = `
-Passes the lock to the next waiter, and cancels the owner's queued runs of
-'leasehold reserve'. Five seconds later, it deletes their sessions and exits.
+Passes the lock to the next waiter, and removes the owner's runs of
+'leasehold reserve' from the queue. Five seconds later, it deletes their
+sessions and exits. A run that is cut off from the API server may queue again,
+so stop it first.
 
-It also succeeds if the owner has no reservation. It never releases the hold of
-another owner, or that of a program such as 'leasehold exec'. If it fails,
-repeat it until it succeeds, before the same owner reserves the lock again.
+It also succeeds if the owner has no reservation, and then names the lock's
+other owners. It never releases their holds, or that of a program such as
+'leasehold exec'. If it fails, repeat it until it succeeds, before the same
+owner reserves the lock again.
 
 Needs get, update and delete on leases, and under the guard the verb reserve.
 
@@ -43,6 +46,7 @@ Examples
 const UNUSABLE = ['73', 'the Lease or the namespace cannot be used for a lock'] as const;
 
 const RESERVE_CODES = plainExitCodesHelp([
+  PERMITS_EXIT_CODE,
   UNUSABLE,
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],

@@ -1,4 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  presentOwners,
+  type PresentOwners,
+} from '../../../src/admin/reservations/present-owners.ts';
 import type { ReserveRequest, ReserveResult } from '../../../src/admin/reservations/reserve.ts';
 import { RESERVED_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
 import { isEndless } from '../../../src/protocol/reservation.ts';
@@ -273,6 +277,22 @@ describe('unreserve', () => {
     expect(world.store.names()).toEqual([]);
   });
 
+  it('must be repeated for a run that was cut off, because that run queues again', async () => {
+    await reserve('alice');
+    const { process } = start('bob');
+    await world.time.advance(1_000);
+    process.host.cut = true;
+    expect(await unreserve('bob')).toBe('cancelled');
+    await world.time.advance(TTL);
+    process.host.cut = false;
+    await world.time.advance(MINUTE);
+    expect(world.queue('x')).toHaveLength(1);
+    process.crash();
+    expect(await unreserve('bob')).toBe('cancelled');
+    await unreserve('alice');
+    expect(world.holders('x')).toEqual([]);
+  });
+
   it('finishes the work of a run that failed after its revocation', async () => {
     await reserve('alice');
     const stop = world.injectEach(on('unreserve', 'remove'), { kind: 'lose-request' });
@@ -287,5 +307,24 @@ describe('unreserve', () => {
     await unreserve('alice');
     const [lock, session] = world.requests.filter(on('unreserve', 'remove'));
     expect(must(session).at - must(lock).at).toBeGreaterThanOrEqual(5_000);
+  });
+});
+
+describe('the present owners of a lock', () => {
+  const read = (): Promise<PresentOwners> =>
+    world.time.settled(presentOwners(world.d.casContext, 'x'));
+
+  it('include waiting runs, but no program that states an owner', async () => {
+    await reserve('alice');
+    start('bob');
+    void outcomeOf(world.a.acquire('x', { metadata: { owner: 'carol' } }));
+    await world.time.advance(5_000);
+    expect(world.queue('x')).toHaveLength(2);
+    expect(await read()).toEqual({ reserved: ['alice'], waiting: ['bob'], isTruncated: false });
+  });
+
+  it('are limited to ten', async () => {
+    for (let node = 0; node < 11; node += 1) await reserve(`node-${String(node)}`, { permits: 20 });
+    expect(await read()).toMatchObject({ reserved: { length: 10 }, isTruncated: true });
   });
 });

@@ -1,0 +1,116 @@
+// @module-tag long
+import { describe, expect, test } from 'vitest';
+import { MAIN, Program, type Finished } from '../../../harness/process/program.ts';
+import { useFixture } from '../../support/fixture.ts';
+
+const fixture = useFixture();
+
+const reserve = (owner: string, ...flags: readonly string[]): Promise<Finished> =>
+  fixture().run('reserve', 'prod', '--owner', owner, ...flags);
+
+/** Runs leasehold with words that a user has pasted into a shell. */
+function paste(words: string): Promise<Finished> {
+  const args = ['-c', `"$0" "$1" ${words}`, process.execPath, MAIN];
+  return Program.spawn('sh', args, fixture().environment).finished;
+}
+
+function adviceIn(text: string, pattern: RegExp): string {
+  expect(text).toMatch(pattern);
+  return pattern.exec(text)?.[1] ?? '';
+}
+
+const unreserveWith = (owner: string): Promise<Finished> =>
+  paste(`unreserve prod ${owner} -n ${fixture().namespace}`);
+
+test.each(['reserve', 'unreserve'])('%s warns about a lock name with a line end', async (verb) => {
+  const { code, errors } = await fixture().run(verb, 'prod\r', '--owner', 'run-7');
+  expect(code).toBe(0);
+  expect(errors).toContain(String.raw`invisible characters: "prod\r" is not the same as "prod"`);
+});
+
+test.each([
+  ['run-7\r', String.raw`$'run-7\015', which needs bash or zsh.`],
+  ['run\t7', String.raw`$'run\0117', which needs bash or zsh.`],
+  ['run-7 ', "'run-7 '."],
+])('reserve warns about the owner %j, and prints its spelling', async (owner, spelling) => {
+  const { errors, ...rest } = await reserve(owner);
+  expect(rest).toMatchObject({ code: 0, output: expect.stringMatching(/^\d+\n$/) as string });
+  expect(errors).toContain(`so unreserve matches it only as --owner ${spelling}`);
+});
+
+test.each([
+  ['Alice@Example.com', 'alice@example.com'],
+  ['run-7 ', 'run-7'],
+])('unreserve names the owner %j if it is given %j', async (stored, typed) => {
+  await reserve(stored);
+  const { errors, ...rest } = await fixture().run('unreserve', 'prod', '--owner', typed);
+  expect(rest).toMatchObject({ code: 0, output: '' });
+  await unreserveWith(adviceIn(errors, /reserved with (--owner .*)/));
+  expect(await fixture().lease('prod')).toBeUndefined();
+});
+
+test('unreserve names a waiting owner, and states the limit of its removal', async () => {
+  await reserve('alice');
+  const waiter = fixture().start('reserve', 'prod', '--owner', 'Bob');
+  await waiter.printedToStderr(/waiting for it/);
+  const missed = await fixture().run('unreserve', 'prod', '--owner', 'bob');
+  const { errors } = await unreserveWith(adviceIn(missed.errors, /waiting with (--owner .*)/));
+  expect(errors).toMatch(/removed Bob from the queue of lock prod\. .* may queue again/);
+  expect(await waiter.finished).toMatchObject({ code: 79 });
+});
+
+test('unreserve prints one line for a free lock', async () => {
+  expect(await fixture().run('unreserve', 'prod', '--owner', 'bob')).toMatchObject({
+    code: 0,
+    errors: `leasehold: bob has not reserved lock prod in namespace ${fixture().namespace}\n`,
+  });
+});
+
+test('an empty reason swallows --try with a warning, unless it is quoted', async () => {
+  const command = `reserve prod -n ${fixture().namespace} --owner`;
+  const unquoted = await paste(`${command} alice --reason $UNSET --try`);
+  expect(unquoted.code).toBe(0);
+  expect(unquoted.errors).toContain("warning: '--try' is used as the value of '--reason'");
+  const quoted = await paste(`${command} bob --reason "$UNSET" --try`);
+  expect(quoted.code).toBe(75);
+  expect(quoted.errors).toMatch(/^leasehold: lock prod is taken/);
+});
+
+describe.each([
+  ['exec', ['--', 'true']],
+  ['reserve', ['--owner', 'bob']],
+])('%s with other --permits than the holder', (verb, rest) => {
+  const run = (...flags: readonly string[]): Promise<Finished> =>
+    fixture().run(verb, 'prod', '--try', ...flags, ...rest);
+
+  async function mismatch(...flags: readonly string[]): Promise<string> {
+    const { code, errors } = await run(...flags);
+    expect(code).toBe(70);
+    return errors;
+  }
+
+  test('advises the number of a semaphore', async () => {
+    await reserve('alice', '--permits', '3');
+    const permits = adviceIn(await mismatch(), /pass --permits (\d+) to run beside/);
+    expect(await mismatch('--permits', '2')).toContain(`pass --permits ${permits}.`);
+    expect(await run('--permits', permits)).toMatchObject({ code: 0 });
+  });
+
+  test('advises a resize, after which its own number works', async () => {
+    await reserve('alice', '--permits', '1');
+    const resize = adviceIn(await mismatch('--permits', '2'), /leasehold (resize .*)/);
+    expect(await paste(`${resize} --yes`)).toMatchObject({ code: 0 });
+    expect(await run('--permits', '2')).toMatchObject({ code: 0 });
+  });
+
+  test('advises no --permits for a lock', async () => {
+    await reserve('alice');
+    expect(await mismatch('--permits', '2')).toContain('remove --permits');
+    expect(await run()).toMatchObject({ code: 75 });
+  });
+
+  test('has an exit code that the help explains once', async () => {
+    const { output } = await fixture().run(verb, '--help');
+    expect(output.match(/^ {2}70 .*/gm)).toEqual([expect.stringContaining('--permits')]);
+  });
+});
