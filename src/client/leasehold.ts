@@ -10,6 +10,7 @@ import type { Lock } from '../primitives/hold/lock.ts';
 import type { LockOptions, SemaphoreOptions } from '../primitives/hold/options.ts';
 import { ReadWriteLock } from '../primitives/hold/read-write-lock.ts';
 import type { Semaphore } from '../primitives/hold/semaphore.ts';
+import type { WaitCause } from '../primitives/lock/wait-cause.ts';
 import type { ScheduledJob } from '../primitives/schedule/job.ts';
 import type { OnceOptions } from '../primitives/schedule/options.ts';
 import type { Shards, ShardsOptions } from '../primitives/shards/shards.ts';
@@ -204,6 +205,11 @@ export class Leasehold implements AsyncDisposable {
     if (cause === 'signal') this.skipRecovery();
     if (!this.#core.isClosing) this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed));
     return this.#core.close();
+  }
+
+  /** @internal Explains a running wait for this lock, or a try that has just failed. Sends no request. */
+  waitCause(name: string): WaitCause | undefined {
+    return this.#core.locks.waitCause(name);
   }
 
   /** @internal Keeps `close()` from waiting for dead holders, because the process was asked to terminate. */

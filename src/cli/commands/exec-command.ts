@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import { isatty } from 'node:tty';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
@@ -7,11 +6,10 @@ import { isLeaseholdError } from '../../util/errors.ts';
 import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import { formatMetadata } from '../../protocol/metadata.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import type { Held, Leasehold, LeaseholdEvent, Metadata } from '../../index.ts';
+import type { Held, Leasehold, Metadata } from '../../index.ts';
 import {
   addConnectionOptions,
   open,
-  warningPrinter,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
@@ -22,6 +20,7 @@ import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
 import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
+import { WaitMessages } from './wait-messages.ts';
 
 interface ExecFlags extends ConnectionFlags, SignalFlags {
   readonly timeout?: string;
@@ -43,6 +42,7 @@ Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
 came (exceptions: docs/reference/locks.md#order).
 A name can be any text of up to 1,024 characters.
+If the variable CI is neither empty nor 'false', it says for whom it waits.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
@@ -158,16 +158,12 @@ async function execute(
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
   lockDelaySeconds(flags.lockDelay, '--lock-delay');
-  const warn = warningPrinter();
-  const onEvent = (event: LeaseholdEvent): void => {
-    warn(event);
-    if (event.type === 'waiting') printMessage(`lock ${name} is taken: waiting for it`);
-  };
+  const messages = new WaitMessages(name, flags);
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
   const guard = new CommandGuard(marginMs, policy);
   try {
-    const options = { ttl: flags.ttl, ...(isatty(2) && !flags.verbose ? { onEvent } : {}) };
+    const options = { ttl: flags.ttl, ...messages.connectOptions };
     const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
     signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
     try {
@@ -176,9 +172,10 @@ async function execute(
         await rejectInternalLockIn(flags, name);
       }
       const metadata = withProgram(command, flags.metadata);
-      const held = await acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
+      const acquiring = acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
+      const held = await (flags.try ? acquiring : messages.during(leasehold, acquiring));
       if (held) return await runHolding(held, command, guard, signals);
-      printMessage(`lock ${name} is taken`);
+      messages.printTaken(leasehold);
       return EXIT.taken;
     } catch (error) {
       // Report a timeout at once. `close()` may now wait for a dead holder, and a signal only ends that wait.

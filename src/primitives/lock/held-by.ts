@@ -12,11 +12,17 @@ import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
 import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
 
-/** Describes who holds the lock and for how long, from cached state only. */
-export function heldBy(target: LockTarget): string | undefined {
+/**
+ * Describes who holds the lock and for how long, from cached state only.
+ *
+ * @param isWaiting - whether the caller keeps waiting, and so takes over from a dead holder
+ */
+export function heldBy(target: LockTarget, isWaiting = false): string | undefined {
   const record = recordIn(target.view.state()?.lease);
   if (record?.isTerminating) return terminatingText(record.lease);
-  return record && (describeTooFewPermits(record, target) ?? describeHolders(record, target));
+  return (
+    record && (describeTooFewPermits(record, target) ?? describeHolders(record, target, isWaiting))
+  );
 }
 
 /** Explains a wait for which {@link heldBy} knows no holder. */
@@ -27,7 +33,7 @@ export function describeUnheld({ view }: LockTarget): string {
 }
 
 /** Describes a first waiter that no release can satisfy, and that blocks all others. */
-function describeTooFewPermits(
+export function describeTooFewPermits(
   { queue: [next], resized }: LockRecord,
   { context, name }: LockTarget,
 ): string | undefined {
@@ -49,6 +55,7 @@ function describeTooFewPermits(
 function describeHolders(
   { holders, queue, resized }: LockRecord,
   { context, view }: LockTarget,
+  isWaiting = false,
 ): string | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
@@ -68,8 +75,10 @@ function describeHolders(
     case 'process':
     case 'pod': {
       if (!silent) return `held by ${who}${span}${more}`;
-      const needed = spanText(silent.ttl * 1_000 + lockDelayOf(silent));
-      return `held by ${who}, which seems dead,${span}${more}; taking over needs a wait of more than ${needed}`;
+      const takeover = isWaiting
+        ? `unless it renews, it loses the lock in ${String(Math.ceil(deaths.freeInMs(silent) / 1_000))} s`
+        : `taking over needs a wait of more than ${spanText(silent.ttl * 1_000 + lockDelayOf(silent))}`;
+      return `held by ${who}, which seems dead,${span}${more}; ${takeover}`;
     }
   }
 }

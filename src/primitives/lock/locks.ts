@@ -12,6 +12,7 @@ import { Lock } from '../hold/lock.ts';
 import { Recovery, type OnShutdown } from './recovery.ts';
 import { Semaphore } from '../hold/semaphore.ts';
 import { removeDead } from './try-once.ts';
+import { waitCause, type WaitCause } from './wait-cause.ts';
 import type { LockBackend } from '../hold/backend.ts';
 
 /** The number of `Locks` instances created. It distinguishes the locks of different clients in one process. */
@@ -80,6 +81,12 @@ export class Locks {
 
   removeDead(name: string, signal: AbortSignal): Promise<void> {
     return removeDead(this.#context, leaseName(name), signal);
+  }
+
+  waitCause(name: string): WaitCause | undefined {
+    const { lease } = leaseName(name);
+    const cohort = [...this.#cohorts.values()].find(({ target }) => target.name.lease === lease);
+    return cohort && waitCause(cohort.target);
   }
 
   async close(): Promise<void> {

@@ -82,7 +82,9 @@ describe('leasehold exec', () => {
         code: 75,
         signal: null,
         output: '',
-        errors: 'leasehold: lock held is taken\n',
+        errors: expect.stringMatching(
+          /^leasehold: lock held is taken: held by \S+ for .*\n$/,
+        ) as string,
       });
       const late = await fixture().run('exec', 'held', '--timeout', '200ms', '--', 'echo', 'no');
       expect(late).toMatchObject({ code: 76, output: '' });

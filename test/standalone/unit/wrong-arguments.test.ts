@@ -146,6 +146,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     serve: 'internal',
     closeBy: 'internal',
     skipRecovery: 'internal',
+    waitCause: 'internal',
     isUsingLeases: 'internal',
   },
   server: { ...FACTORIES, reach: 'internal', query: 'internal' },

@@ -1,0 +1,26 @@
+import { recordIn } from '../../protocol/record.ts';
+import type { LockTarget } from './context.ts';
+import { describeTooFewPermits, heldBy } from './held-by.ts';
+
+export interface WaitCause {
+  /** Changes with the cause. The texts do not show that, because they contain durations. */
+  readonly key: string;
+  /** For a caller that keeps waiting. */
+  readonly whileWaiting: string;
+  /** For a caller that has given up. */
+  readonly afterGivingUp: string;
+}
+
+/** Explains why the lock is not granted, from cached state only. Returns undefined if no cause is known. */
+export function waitCause(target: LockTarget): WaitCause | undefined {
+  const record = recordIn(target.view.state()?.lease);
+  const [whileWaiting, afterGivingUp] = [heldBy(target, true), heldBy(target)];
+  if (!record || whileWaiting === undefined || afterGivingUp === undefined) return undefined;
+  const { deaths } = target.context;
+  const key = JSON.stringify([
+    record.isTerminating,
+    describeTooFewPermits(record, target),
+    record.holders.map((entry) => [entry.id, deaths.holderOf(entry).kind, deaths.seemsDead(entry)]),
+  ]);
+  return { key, whileWaiting, afterGivingUp };
+}
