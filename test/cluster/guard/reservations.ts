@@ -83,9 +83,11 @@ export function reservations(): void {
       const rules = [...applicationRules(), ...roleRules()];
       await guarded.cluster.grant(guarded.namespace, { kind: 'User', name }, rules);
       const user = { kubeconfig: guarded.cluster.kubeconfigPath };
-      await reserve(step, lock);
+      // The entry of a semaphore is longer than that of a lock.
+      const options = ['--permits', '1', '--ttl', LONG_TTL];
+      await start(step, 'reserve', lock, '--owner', 'ci', ...options).finished;
       const flags = [lock, '--owner', owner, '--as', name];
-      const waiter = start(user, 'reserve', ...flags, '--reason', reason, '--ttl', LONG_TTL);
+      const waiter = start(user, 'reserve', ...flags, '--reason', reason, ...options);
       await waiter.printedToStderr(/is taken: waiting for it/);
       await unreserve(step, lock);
       expect(await waiter.finished).toMatchObject({ code: 0 });
