@@ -1,4 +1,7 @@
+import { holderOfEntry, holderOfSession, type Holder } from '../diagnosis/holder/holder.ts';
+import { holderState, type HolderState, type SessionEvidence } from '../diagnosis/holder/state.ts';
 import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts';
+import { editedReservation, type Hold } from '../protocol/edited-reservation.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { isMember, metadataOf } from '../protocol/metadata.ts';
 import { isPausedFor, limitOf, weightOf } from '../protocol/mode.ts';
@@ -38,10 +41,23 @@ import type {
 /** Holder states, worst first. The state of a lock is the worst state among its holders. */
 const WORST_FIRST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
 
+/** The JSON has separate fields for a missed renewal and an abandoned attempt, and none for a restart. */
+const SESSION_STATES: Readonly<Record<HolderState, SessionState>> = {
+  live: 'live',
+  silent: 'live',
+  restarted: 'live',
+  abandoned: 'live',
+  overdue: 'overdue',
+  revoked: 'blank',
+  missing: 'missing',
+};
+
 interface SessionLocks {
   /** The names of the locks that the session holds. */
   readonly holds: Set<string>;
   readonly waitsFor: Set<string>;
+  /** A reservation has only one. */
+  firstHold?: Hold;
 }
 
 /**
@@ -68,7 +84,11 @@ export class Snapshot {
       if (fact.kind === 'session') this.#sessions.set(keyOf(fact.namespace, fact.lease), fact);
       if (fact.kind !== 'lock') continue;
       this.#locks.set(keyOf(fact.namespace, fact.lease), fact);
-      for (const entry of fact.holders) this.#sessionLocksOf(fact, entry).holds.add(fact.name);
+      for (const entry of fact.holders) {
+        const roles = this.#sessionLocksOf(fact, entry);
+        roles.holds.add(fact.name);
+        roles.firstHold ??= { entry, lock: fact.lease };
+      }
       for (const entry of fact.queue) this.#sessionLocksOf(fact, entry).waitsFor.add(fact.name);
     }
   }
@@ -141,7 +161,7 @@ export class Snapshot {
   }
 
   isLive(session: SessionFacts): boolean {
-    return this.#stateOf(session, session.ttlSeconds) === 'live';
+    return this.#stateOf(session) === 'live';
   }
 
   /** Finds a lock by the name that applications use. */
@@ -158,7 +178,7 @@ export class Snapshot {
       const since = entry.since ?? alone;
       const fence = entry.fence === undefined ? null : String(entry.fence);
       return {
-        ...this.entry(namespace, entry, since),
+        ...this.entry(namespace, entry, since, facts.lease),
         fence,
         fencingToken: served ? fence : this.podLocks.fencingToken(entry),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
@@ -194,9 +214,9 @@ export class Snapshot {
     const all = [...this.#sessions.values()].filter((one) => one.namespace === namespace);
     const session = sessionOfAttempt(attempt, all);
     if (!session) return [];
-    const { lease, process = null, pod = null, ttlSeconds } = session;
-    const sessionState = this.#stateOf(session, ttlSeconds);
-    return [{ attempt, session: lease, sessionState, process, pod, ...reservationField(session) }];
+    const { lease, process = null, pod = null } = session;
+    const sessionState = this.#stateOf(session);
+    return [{ attempt, session: lease, sessionState, process, pod, ...reservationFields(session) }];
   }
 
   #queue(namespace: string, entries: readonly Entry[]): WaiterView[] {
@@ -206,25 +226,28 @@ export class Snapshot {
     }));
   }
 
-  entry(namespace: string, entry: Entry, since: number | undefined): EntryView {
+  /** @param heldLock - the Lease of the lock, if the entry is one of its holders */
+  entry(namespace: string, entry: Entry, since: number | undefined, heldLock?: string): EntryView {
     const session = this.sessionOf(namespace, entry);
     const ttl = Math.max(entry.ttl, session?.ttlSeconds ?? 0);
     const podLock = this.podLocks.entryView(entry);
+    const hold = heldLock === undefined ? undefined : { entry, lock: heldLock };
+    const reservation = reservationFields(session, hold);
+    const holder = holderOfEntry(entry, reservation);
     const isRenewed = session?.process !== undefined && !podLock;
-    // A Pod keeps its entry even if its session is missing.
-    const withoutSession = podLock ? 'live' : 'missing';
+    const state = holderState(holder, session && this.evidence(session, ttl));
     return {
       attempt: entry.id,
       session: entry.session,
-      sessionState: session ? this.#stateOf(session, ttl) : withoutSession,
+      sessionState: SESSION_STATES[state],
       sessionRemainingSeconds: isRenewed ? this.#remainingSeconds(session, ttl) : null,
       sessionAgeSeconds: this.age(session?.startedAt),
       ttlSeconds: ttl,
-      silentSeconds: isRenewed ? this.#silentSeconds(session, ttl) : null,
+      silentSeconds: state === 'silent' ? this.age(session?.renewedAt) : null,
       process: podLock?.name ?? session?.process ?? null,
       pod: podLock?.namespace === namespace ? podLock.name : (session?.pod ?? null),
       podLock,
-      ...reservationField(session),
+      ...reservation,
       mode: entry.mode,
       permits: entry.of === undefined ? null : entry.weight,
       statedPermits: entry.of ?? null,
@@ -293,11 +316,11 @@ export class Snapshot {
     return {
       kind: 'Session',
       ...namesOf(facts),
-      state: this.#stateOf(facts, ttlSeconds),
+      state: this.#stateOf(facts),
       process: process ?? null,
       pod: pod ?? null,
       podLock,
-      ...reservationField(facts),
+      ...reservationFields(facts, roles?.firstHold),
       started: rfc3339(facts.startedAt),
       ageSeconds: this.age(facts.startedAt),
       renewed: rfc3339(facts.renewedAt),
@@ -346,11 +369,26 @@ export class Snapshot {
     };
   }
 
-  #stateOf(session: SessionFacts, ttl: number): Exclude<SessionState, 'missing'> {
-    if (session.process === undefined) return 'blank';
-    if (session.lockingPod !== undefined) return 'live';
-    const left = this.#remainingSeconds(session, ttl);
-    return left === null || left < 0 ? 'overdue' : 'live';
+  /** The input for `holderState`. The age has a resolution of one second, like the API server's timestamps. */
+  evidence(session: SessionFacts, ttlSeconds: number): SessionEvidence {
+    return {
+      isRevoked: session.process === undefined,
+      renewedAgoMs: (this.age(session.renewedAt) ?? Infinity) * 1_000,
+      silentAfterMs: session.silentAfterMs,
+      ttlMs: ttlSeconds * 1_000,
+    };
+  }
+
+  holderOf(session: SessionFacts): Holder {
+    const { namespace, lease, uid, process, pod, lockingPod, reserved } = session;
+    const hold = reserved && this.#locksBySession.get(sessionKey(namespace, lease, uid))?.firstHold;
+    const owner = { process, pod, ...reservationFields(session, hold) };
+    return holderOfSession({ namespace, lease, podLock: lockingPod !== undefined, ...owner });
+  }
+
+  #stateOf(session: SessionFacts): SessionView['state'] {
+    const state = holderState(this.holderOf(session), this.evidence(session, session.ttlSeconds));
+    return SESSION_STATES[state] as SessionView['state'];
   }
 
   /**
@@ -360,12 +398,6 @@ export class Snapshot {
   #remainingSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age === null ? null : ttl - age;
-  }
-
-  /** Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. */
-  #silentSeconds(session: SessionFacts, ttl: number): number | null {
-    const age = this.age(session.renewedAt);
-    return age !== null && age * 1_000 > session.silentAfterMs && age <= ttl ? age : null;
   }
 
   /** The whole seconds that have passed between `since` and the snapshot. */
@@ -388,8 +420,14 @@ export class Snapshot {
   }
 }
 
-function reservationField(session: SessionFacts | undefined): Pick<EntryView, 'reservation'> {
-  return session?.reservation ? { reservation: session.reservation } : {};
+function reservationFields(
+  session: SessionFacts | undefined,
+  hold?: Hold,
+): Pick<EntryView, 'reservation' | 'editedReservation'> {
+  if (!session?.reserved) return {};
+  const { reservation, reserved } = session;
+  const edited = editedReservation(reserved, hold);
+  return { ...(reservation && { reservation }), ...(edited && { editedReservation: edited }) };
 }
 
 function lockState(facts: LockFacts, holders: readonly EntryView[]): LockState {

@@ -1,3 +1,6 @@
+import { runsClient, type Holder } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import { pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { checkReason, metadataOf } from '../../protocol/metadata.ts';
@@ -7,12 +10,12 @@ import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
+import { entryHolder } from '../repair/session-holder.ts';
 import { repair, type RepairRun } from './repair-run.ts';
-import { partyName, partyText, reservationIn, sessionResult, sessionText } from './session-text.ts';
+import { partyName, partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 import { emptyQueueText } from '../output/pod-lines.ts';
 import { remedyText } from '../../diagnosis/problem.ts';
-import { endReservation } from '../../diagnosis/remedies.ts';
 import { readSession } from '../../session/liveness/session-state.ts';
 
 const RELEASE_TIMEOUT_MS = 5_000;
@@ -46,6 +49,7 @@ async function requestRelease(
   const matching = (lock.record?.holders ?? []).filter(({ id }) => matchesAttempt(id));
   const holders = await withoutReservations(
     run,
+    lock,
     matching.filter((holder) => !podOfEntry(holder)),
   );
   const [pod, ...otherPods] = matching.flatMap((holder) => podOfEntry(holder) ?? []);
@@ -102,16 +106,22 @@ async function requestRelease(
 }
 
 /** Prints the remedy for each reservation among the holders, and returns the others. */
-async function withoutReservations(run: RepairRun, holders: readonly Entry[]): Promise<Entry[]> {
+async function withoutReservations(
+  run: RepairRun,
+  { lease }: HeldLock,
+  holders: readonly Entry[],
+): Promise<Entry[]> {
   const others: Entry[] = [];
-  for (const holder of holders) {
-    const reservation =
-      statedOwner(holder) !== undefined &&
-      reservationIn(await readSession(run.casContext, holder.session, holder.sessionUid));
-    if (reservation) {
-      const remedy = remedyText([endReservation(reservation, run.namespace)], commandText);
+  for (const entry of holders) {
+    const session =
+      statedOwner(entry) === undefined
+        ? undefined
+        : await readSession(run.casContext, entry.session, entry.sessionUid);
+    const holder = entryHolder({ entry, lock: lease }, session);
+    if (holder.kind === 'reservation') {
+      const remedy = remedyText(endReservation(holder, run.namespace), commandText);
       run.printError(`a reservation has no program that could receive the request; ${remedy}`);
-    } else others.push(holder);
+    } else others.push(entry);
   }
   return others;
 }
@@ -152,14 +162,15 @@ async function forceRelease(
     run.printError(lock.noHolderMessage);
     return notHeld(lock);
   }
-  const { id, entry, session, warning } = holder;
+  const { id, entry, session, owner, warning } = holder;
   const { queue, served } = record;
   const [first] = queue;
   const waiting = served?.waiting ?? queue.length;
   const others = (served?.holding ?? idsOf(record).length) - 1;
-  const pod = record.holders.flatMap((one) => (one.id === id && podOfEntry(one)) || []).at(0);
+  const pod = owner?.kind === 'pod' ? owner.pod : undefined;
   const process = (session && 'identity' in session && session.identity) || '(unknown)';
-  const identity = pod ? `Pod ${pod.name}` : process;
+  const identity =
+    owner && !runsClient(owner) ? holderName(owner, 'message', pod?.namespace) : process;
   // The record has only the first of the waiting Pods.
   const atLeast = queue.some(podOfEntry) ? 'at least ' : '';
   run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
@@ -179,7 +190,7 @@ async function forceRelease(
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
     run.printError(
-      `nothing was changed: ${pod ? 'a Pod cannot be asked to release a lock' : 'request a release with --ask'}; stealing the lock needs --force`,
+      `nothing was changed: ${alternativeToForce(owner)}; stealing the lock needs --force`,
     );
     await run.report({ result: 'declined' });
     return EXIT.declined;
@@ -217,6 +228,18 @@ async function forceRelease(
     eventWritten,
   });
   return 0;
+}
+
+function alternativeToForce(holder: Holder | undefined): string {
+  switch (holder?.kind) {
+    case undefined:
+    case 'process':
+      return 'request a release with --ask';
+    case 'pod':
+      return 'a Pod cannot be asked to release a lock';
+    case 'reservation':
+      return 'a reservation cannot be asked to release a lock';
+  }
 }
 
 /** Returns the exit code for a lock without a matching holder. Prints hints if the lock does not exist at all. */

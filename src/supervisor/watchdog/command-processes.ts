@@ -1,10 +1,13 @@
-import { readFileSync, readdirSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { procStatFields } from '../terminal.ts';
+import { environmentOf, hasProcfs, liveProcess, processIds, type LiveProcess } from '../procfs.ts';
+import type { CommandOrigin } from './watchdog-messages.ts';
 
 const POLL_MS = 10;
-/** The index of `starttime` in {@link procStatFields}. */
-const START_TIME_FIELD = 19;
+/**
+ * Without `/proc`, a zombie looks like a live process, and in a container nobody may ever reap it. So a process group
+ * counts as gone this long after its SIGKILL.
+ */
+const KILLED_GROUP_MS = 1_000;
 /**
  * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
  */
@@ -15,16 +18,6 @@ const MARK_PREFIX = 'LEASEHOLD_UNDER_';
  */
 const EXEC_SESSION_VARIABLE = 'LEASEHOLD_WATCHES_IN';
 
-export interface LiveProcess {
-  readonly id: number;
-  /** Distinguishes the process from a later one with the same PID. */
-  readonly startTime: string | undefined;
-  readonly isStopped: boolean;
-  readonly parent: number;
-  readonly group: number;
-  readonly session: number;
-}
-
 /**
  * Finds and signals the processes of a command. This covers the command's process group, and the groups of any shell
  * jobs that the command has started.
@@ -34,19 +27,26 @@ export interface LiveProcess {
  */
 export class CommandProcesses {
   readonly #group: number;
-  readonly #mark: string;
+  readonly #origin: CommandOrigin;
 
-  /**
-   * @param group - the command's process group, which equals the PID of its first process
-   * @param mark - see {@link ownMark}
-   */
-  constructor(group: number, mark: string) {
+  /** @param group - the command's process group, which equals the PID of its first process */
+  constructor(group: number, origin: CommandOrigin) {
     this.#group = group;
-    this.#mark = mark;
+    this.#origin = origin;
   }
 
   get group(): number {
     return this.#group;
+  }
+
+  get hasGroup(): boolean {
+    return stateOf(-this.#group) !== 'gone';
+  }
+
+  /** Whether the command, or one of its shell jobs, is known to be in the foreground of a terminal. */
+  get hasTerminal(): boolean {
+    const foreground = liveProcess(this.#group)?.foregroundGroup;
+    return foreground !== undefined && this.list([foreground]).length > 0;
   }
 
   /** Whether the process is still running in the command's process group, where our signals reach it. */
@@ -116,7 +116,10 @@ export class CommandProcesses {
   async kill(): Promise<void> {
     // Kill the known group before searching for others, because scanning `/proc` is slow on an overloaded machine.
     this.signal('SIGKILL');
-    while (this.running) {
+    const goneAt = performance.now() + KILLED_GROUP_MS;
+    const hasOnlyZombies = (): boolean =>
+      !hasProcfs() && performance.now() >= goneAt && stateOf(-this.#group) === 'there';
+    while (this.running && !hasOnlyZombies()) {
       for (const group of this.#groups()) {
         // Do not kill the watchdog of a nested `leasehold exec`. That watchdog still has to kill the nested command,
         // and then exits by itself. Send SIGCONT instead, in case the watchdog is suspended.
@@ -129,9 +132,8 @@ export class CommandProcesses {
   /** Returns the command's process groups that have a live process. */
   #groups(): number[] {
     const state = stateOf(-this.#group);
-    const ids = processIds();
-    if (ids.length === 0) return state === 'gone' ? [] : [this.#group];
-    const found = this.list(ids).map(({ group }) => group);
+    if (!hasProcfs()) return state === 'gone' ? [] : [this.#group];
+    const found = this.list().map(({ group }) => group);
     // The command's process group is still running, but now belongs to another user. `/proc` may hide such a group, so
     // add the group explicitly.
     if (state === 'foreign') found.push(this.#group);
@@ -140,17 +142,17 @@ export class CommandProcesses {
 
   /** Returns the command's live processes. Returns an empty array without `/proc`. */
   list(ids: readonly number[] = processIds()): LiveProcess[] {
-    const own = liveProcess(process.pid);
+    const { mark, exec } = this.#origin;
     const belongsToCommand = ({ id, group, session }: LiveProcess): boolean => {
       if (group === this.#group || session === this.#group) return true;
       // In a terminal, the Unix session also contains the other jobs of the user's shell. So include only processes
-      // that have the environment variable `#mark`.
-      if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
-      if (session !== id || !isMarked(id, this.#mark)) return false;
+      // that have the environment variable `mark`.
+      if (session === exec?.session) return group !== exec.group && isMarked(id, mark);
+      if (session !== id || !isMarked(id, mark)) return false;
       // The process with this `id` may be the watchdog of a nested `leasehold exec`. Count such a watchdog as part of
       // the command only if the nested `leasehold exec` runs in the command's Unix session.
       const watched = execSessionOf(id);
-      return watched !== undefined && (watched === this.#group || watched === own?.session);
+      return watched !== undefined && (watched === this.#group || watched === exec?.session);
     };
     return ids.flatMap((id) => {
       const process = liveProcess(id);
@@ -159,9 +161,9 @@ export class CommandProcesses {
   }
 }
 
-/** The name of the environment variable that marks the processes of our command. Its value is 1. */
-export function ownMark(): string {
-  return `${MARK_PREFIX}${String(process.pid)}`;
+/** Returns the origin of a command that this process is about to start. The value of the mark is 1. */
+export function ownOrigin(): CommandOrigin {
+  return { mark: `${MARK_PREFIX}${String(process.pid)}`, exec: liveProcess(process.pid) };
 }
 
 /**
@@ -197,7 +199,7 @@ function signalGroup(group: number, signal: NodeJS.Signals): void {
 }
 
 /** @param target - a process id, or a negative process group id, as for `kill` */
-function sendSignal(target: number, signal: NodeJS.Signals): void {
+export function sendSignal(target: number, signal: NodeJS.Signals): void {
   try {
     process.kill(target, signal);
   } catch {
@@ -215,35 +217,6 @@ function stateOf(target: number): 'there' | 'foreign' | 'gone' {
   }
 }
 
-/** Returns all process ids. Returns an empty array if there is no `/proc`. */
-function processIds(): number[] {
-  try {
-    return readdirSync('/proc')
-      .filter((name) => /^\d+$/.test(name))
-      .map(Number);
-  } catch {
-    return [];
-  }
-}
-
-/**
- * Returns undefined if the process is dead. Zombies count as dead, because they may remain forever in a
- * container whose PID 1 does not reap orphans.
- */
-function liveProcess(id: number): LiveProcess | undefined {
-  const fields = procStatFields(String(id));
-  const [state, parent, group, session] = fields;
-  if (state === undefined || state === 'Z' || state === 'X') return undefined;
-  return {
-    id,
-    startTime: fields[START_TIME_FIELD],
-    isStopped: state === 'T',
-    parent: Number(parent),
-    group: Number(group),
-    session: Number(session),
-  };
-}
-
 function isMarked(id: number, mark: string): boolean {
   return environmentOf(id).includes(`${mark}=1`);
 }
@@ -256,13 +229,4 @@ function execSessionOf(id: number): number | undefined {
   const start = `${EXEC_SESSION_VARIABLE}=`;
   const variable = environmentOf(id).find((one) => one.startsWith(start));
   return variable === undefined ? undefined : Number(variable.slice(start.length));
-}
-
-/** Returns the environment of a process. The result is empty if the process is gone or belongs to another user. */
-function environmentOf(id: number): string[] {
-  try {
-    return readFileSync(`/proc/${String(id)}/environ`, 'utf8').split('\0');
-  } catch {
-    return [];
-  }
 }
