@@ -12,7 +12,8 @@ import { createRunner, guideCommand, stepOn, type Runner } from './runner.ts';
 const fixture = useFixture();
 const APPLY = guideCommand('leasehold exec infra');
 const PROVIDER_DIED = /Plugin did not respond|Plugin error/;
-const ABORTED = /Plugin did not respond|Plugin error|Two interrupts received/;
+/** A signal from outside has ended the provider, its program or OpenTofu. Which of them is reported varies. */
+const ABORTED = /Plugin did not respond|Plugin error|signal: terminated|Two interrupts received/;
 
 /** Between the two resources, a call of a provider lasts until the file `finish` exists. */
 const configuration = (namespace: string): string => `
