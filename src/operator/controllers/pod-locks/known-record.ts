@@ -2,9 +2,10 @@ import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and
 import { writeRecord } from '../../../kube/lease/write-record.ts';
 import { isConflict, isMissing, type Outcome } from '../../../kube/outcome.ts';
 import { unlessNotFound } from '../../../kube/status-error.ts';
-import type { Lease } from '../../../protocol/lease.ts';
+import { labeled, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { RecordWrite } from '../../../protocol/pod-lock/plan/draft.ts';
-import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
+import { parseRecord, recordIn, type LockRecord } from '../../../protocol/record.ts';
 
 /** Other writers have won each attempt of a compare-and-swap. That is normal for a busy lock. */
 export class ContentionError extends Error {}
@@ -29,8 +30,17 @@ export class KnownRecord {
     return this.#record;
   }
 
+  get hasLostLabel(): boolean {
+    return this.#record !== undefined && !this.#record.lease.metadata.labels?.[ROLE_LABEL];
+  }
+
   async load(cached: LockRecord | undefined): Promise<void> {
     this.isFresh = false;
+    // The watch also reports the removal of the role label as a deletion. Only a read can tell them apart.
+    if (!cached && this.#minVersion === undefined && this.#record && hasPods(this.#record)) {
+      this.#minVersion = this.#record.version;
+      this.#record = undefined;
+    }
     if (this.#minVersion === undefined || (cached && cached.version >= this.#minVersion)) {
       this.#minVersion = undefined;
       this.#record = cached;
@@ -38,9 +48,8 @@ export class KnownRecord {
     }
     // The known record is newer than the cached one. The watch event that ends this lag causes another reconcile.
     if (cached && this.#record) return;
-    const lease = await this.#read();
-    this.#record = lease && parseRecord(lease);
-    if (!lease && !cached) this.#minVersion = undefined;
+    this.#record = recordIn(await this.#read());
+    if (!this.#record && !cached) this.#minVersion = undefined;
   }
 
   /** Reads the record from the API server, bypassing the cache. */
@@ -89,6 +98,18 @@ export class KnownRecord {
     });
   }
 
+  /** Restores the role label if the Lease has lost it. Without it, no change of the lock causes a reconcile. */
+  restoreLabel(): Promise<void> {
+    return compareAndSwap(this.#cas, this.#name, { lease: this.#record?.lease }, (lease) => {
+      this.#update(lease);
+      if (!lease || !this.hasLostLabel) return { result: undefined };
+      return {
+        write: () => this.#cas.api.replace(labeled(lease, { [ROLE_LABEL]: 'lock' })),
+        done: (response) => this.#update(response as Lease),
+      };
+    });
+  }
+
   async #send(write: RecordWrite): Promise<Outcome<unknown>> {
     if (write.type === 'settle')
       return (await writeRecord(this.#cas, write.record, write.change)).outcome;
@@ -99,4 +120,8 @@ export class KnownRecord {
   async #read(): Promise<Lease | undefined> {
     return unlessNotFound(await this.#cas.api.get(this.#name), `lock ${this.#name}`)?.body;
   }
+}
+
+function hasPods({ holders, queue }: LockRecord): boolean {
+  return holders.some(podOfEntry) || queue.some(podOfEntry);
 }

@@ -75,6 +75,10 @@ async function runRounds(
   let requeueAt = startedAt;
   let isPostponed = false;
   for (let round = 0; round < MAX_ROUNDS; round += 1) {
+    if (known.hasLostLabel && !sent.has('label')) {
+      sent.add('label');
+      await attempt('label', () => known.restoreLabel());
+    }
     await attempt('observe', () => holds.observe(known.record));
     if (signal.aborted) break;
     const next = replan();

@@ -369,4 +369,12 @@ export const podLocks: Rules = {
     replace: '',
     shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
   },
+  'role-label-not-restored': {
+    rule: 'so it restores that label if somebody removes it',
+    without: 'A Pod lock stalls when its Lease loses the role label.',
+    file: 'src/operator/controllers/pod-locks/lock-reconciler.ts',
+    find: "known.hasLostLabel && !sent.has('label')",
+    replace: 'false',
+    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-label.test.ts' },
+  },
 };
