@@ -74,6 +74,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./cli/dashboard.ts'),
   ],
   operator: ['`leasehold operator` with 10,000 locks', () => import('./operator/measure.ts')],
+  'limit-writes': [
+    "the CPU time that the policy for the operator's Leases adds to the heartbeats of nodes (needs Linux)",
+    () => import('./operator/limit-writes.ts'),
+  ],
   'large-cluster': [
     'the operator with 3,000 and 30,000 Pods, and the admission policies; further arguments set the numbers of Pods',
     () => import('./large-cluster/measure.ts'),

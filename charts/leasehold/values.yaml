@@ -50,6 +50,10 @@ operator:
     # Installs a policy that adds the scheduling gate to labelled Pods. Needs Kubernetes 1.36. Default: detected from
     # the cluster, which `helm template` cannot do.
     mutating: null
+  # Installs admission policies that limit the operator's writes to Leases, Pods and Jobs: `docs/operations/permissions.md`.
+  # Needs Kubernetes 1.30. Default: true if the policies for Pod locks are installed, and only the operator uses its
+  # ServiceAccount.
+  limitWrites: null
   # Regular expressions that extract the Pod name from the `holderIdentity` of other libraries' Leases:
   # `docs/operations/other-leaders.md`.
   holderPatterns: []

@@ -17,7 +17,7 @@ export const RELEASES = {
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
     // Most of these files test features that this version lacks. `command-line` is redundant here, because the latest
     // released version has all commands of this version.
-    without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
+    without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover', 'limit-writes'],
   },
   '22013ae2d0fb': {
     version: '0.1.0',
@@ -25,12 +25,13 @@ export const RELEASES = {
     // This version has no sidecar. It also stores neither the previous leader of an election nor the clients of a lock
     // server, and `handover` tests those two records. `job-locks` starts a real API server, so it runs only for the
     // first version and for those with Pod locks.
-    without: ['sidecar', 'handover', 'job-locks'],
+    without: ['sidecar', 'handover', 'job-locks', 'limit-writes'],
   },
   b5bcb80423be: {
     version: '0.2.0',
     build: ['scripts/build.ts'],
-    without: ['job-locks'],
+    // `limit-writes` needs Pod locks.
+    without: ['job-locks', 'limit-writes'],
   },
   '0a7593e4966a': {
     version: '0.2.0',

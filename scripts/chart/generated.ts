@@ -9,6 +9,7 @@ import { SIDECAR_PATCH, sidecarPatches } from './sidecar-patches.ts';
 const CHART = 'charts/leasehold';
 const GUARD = 'deploy/guard';
 const MARKED_GUARD = 'deploy/guard-1.36';
+const LIMIT_WRITES = 'deploy/limit-writes';
 const CACHE_POLICY = 'guard-cache/policy.yaml';
 const NAMESPACE = 'leasehold';
 const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
@@ -21,10 +22,17 @@ const RENDER = [
   ...['--set', 'test=false,rbac.keep=false'],
 ];
 
+/** With the chart's defaults, the operator writes no Pods or Jobs, so this is the only policy that it needs. */
+const ONLY_LEASE_POLICY = [
+  ...['--set', 'operator.limitWrites=true', '--kube-version', '1.30.0'],
+  ...['--show-only', 'templates/operator-lease-policy.yaml'],
+];
+
 /** Directories whose files are all generated. */
 export const GENERATED_DIRECTORIES = [
   'deploy',
   MARKED_GUARD,
+  LIMIT_WRITES,
   `${CHART}/files/guard`,
   `${CHART}/files/guard-1.36`,
   `${CHART}/files/guard-cache`,
@@ -71,6 +79,10 @@ export async function generatedFiles(
   for (const [name, text] of await deployFiles(rendered, appVersion)) {
     files.set(`deploy/${name}`, text);
   }
+  const policy = await helm([...RENDER, ...ONLY_LEASE_POLICY, CHART]);
+  for (const [name, text] of await limitWritesFiles(policy)) {
+    files.set(`${LIMIT_WRITES}/${name}`, text);
+  }
   for (const [path, text] of await sidecarPatches(await read(SIDECAR_PATCH))) files.set(path, text);
   return files;
 }
@@ -89,7 +101,26 @@ export async function plainManifests(
  * @param rendered - Helm's output for the arguments in `RENDER`
  */
 async function deployFiles(rendered: string, appVersion: string): Promise<Map<string, string>> {
-  const files = new Map([['namespace.yaml', namespace()]]);
+  const files = new Map([['namespace.yaml', namespace()], ...byTemplate(rendered)]);
+  files.set('kustomization.yaml', kustomization([...files.keys()], appVersion));
+  return formatted(files);
+}
+
+/** Returns the files of `deploy/limit-writes` by name. */
+function limitWritesFiles(rendered: string): Promise<Map<string, string>> {
+  const files = byTemplate(rendered);
+  const text = `# kubectl apply -k ${LIMIT_WRITES}
+# The policy names the ServiceAccount leasehold-operator in the namespace ${NAMESPACE}. It has no effect on another one.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [${[...files.keys()].join()}]
+`;
+  return formatted(files.set('kustomization.yaml', text));
+}
+
+/** Splits Helm's output by the names of the templates. */
+function byTemplate(rendered: string): Map<string, string> {
+  const files = new Map<string, string>();
   for (const text of rendered.split(/^---\n/m)) {
     const [source, name] = /^# Source: leasehold\/templates\/(.+)\n/.exec(text) ?? [];
     if (source === undefined || name === undefined) continue;
@@ -97,7 +128,10 @@ async function deployFiles(rendered: string, appVersion: string): Promise<Map<st
     const before = files.get(name);
     files.set(name, before === undefined ? `${object}\n` : `${before}---\n${object}\n`);
   }
-  files.set('kustomization.yaml', kustomization([...files.keys()], appVersion));
+  return files;
+}
+
+async function formatted(files: Map<string, string>): Promise<Map<string, string>> {
   for (const [name, text] of files) {
     files.set(name, await format(HEADER + text, { parser: 'yaml', singleQuote: true }));
   }

@@ -298,6 +298,8 @@ capabilities:
 {{/*
 Who may reach Pods with a port `metrics`, and whom these may reach: a list of the root, and more rules of ingress.
 Egress is open by default: with a wrong guess of the API server's address, the operator would never start.
+Each port states its default protocol. The rules are atomic lists, so a server-side apply would otherwise conflict with a
+client-side one.
 */}}
 {{- define "leasehold.networkPolicy" -}}
 {{- with (first .).Values.networkPolicy -}}
@@ -309,6 +311,7 @@ policyTypes:
 ingress:
   - ports:
       - port: metrics
+        protocol: TCP
     {{- with .metricsFrom }}
     from:
       {{- toYaml . | nindent 6 }}
@@ -330,6 +333,7 @@ egress:
   - ports:
       {{- range .ports }}
       - port: {{ int64 . }}
+        protocol: TCP
       {{- end }}
     {{- with .cidrs }}
     to:
@@ -342,6 +346,7 @@ egress:
   {{- if .Values.lockServers }}
   - ports:
       - port: 7118
+        protocol: TCP
     to:
       - namespaceSelector: {}
         podSelector:

@@ -14,19 +14,24 @@
 {{- if and $mutating (include "leasehold.podLockPolicies" .) }}yes{{ end -}}
 {{- end -}}
 
+{{/* `leasehold.boundPolicy` for the watched namespaces. */}}
+{{- define "leasehold.podPolicy" -}}
+{{- include "leasehold.boundPolicy" (append . (first .).Values.operator.namespaces) -}}
+{{- end -}}
+
 {{/*
-The binding of an admission policy to the watched namespaces, and then the policy up to its `spec`. It takes a list of the
-root, a purpose, and the suffix of the name. The purpose is "Mutating", "Validating", "Warning", or "Unwatched", which warns in the
-other namespaces.
+The binding of an admission policy, and then the policy up to its `spec`. It takes a list of the root, a purpose, the suffix
+of the name, and the namespaces, which are empty for all. The purpose is "Mutating", "Validating", "Warning", or "Unwatched",
+which warns in the other namespaces.
 
 A mutating policy and its binding must state all defaults of `matchConstraints` and `matchResources`. Otherwise Argo CD
 reports them as OutOfSync with server-side apply.
 */}}
-{{- define "leasehold.podPolicy" -}}
+{{- define "leasehold.boundPolicy" -}}
 {{- $root := first . -}}
 {{- $purpose := index . 1 -}}
 {{- $type := ternary "Mutating" "Validating" (eq $purpose "Mutating") -}}
-{{- $name := include "leasehold.uniqueName" (list $root (last .)) -}}
+{{- $name := include "leasehold.uniqueName" (list $root (index . 2)) -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: {{ $type }}AdmissionPolicyBinding
 metadata:
@@ -39,7 +44,7 @@ spec:
   {{- if eq $type "Validating" }}
   validationActions: [{{ ternary "Deny" "Warn" (eq $purpose "Validating") }}]
   {{- end }}
-  {{- with $root.Values.operator.namespaces }}
+  {{- with last . }}
   matchResources:
     matchPolicy: Equivalent
     objectSelector: {}

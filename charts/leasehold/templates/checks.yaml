@@ -2,6 +2,9 @@
 {{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
 {{- end }}
+{{- if and (include "leasehold.limitsWrites" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
+{{- fail (printf "operator.limitWrites needs Kubernetes 1.30 or later, but this is %s: leave it off, and limit the operator with operator.namespaces. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
+{{- end }}
 {{- if and .Values.operator.enabled .Values.operator.jobLocks (not .Values.operator.podLocks) }}
 {{- fail "operator.jobLocks needs Pod locks: set operator.podLocks=true, or operator.jobLocks=false" }}
 {{- end }}

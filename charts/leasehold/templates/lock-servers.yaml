@@ -106,6 +106,6 @@ spec:
   {{- $own := omit (include "leasehold.allLockServersSelector" $ | fromYaml) "app.kubernetes.io/component" }}
   {{- $clients = append . (dict "podSelector" (dict "matchLabels" $own)) }}
   {{- end }}
-  {{- include "leasehold.networkPolicy" (list $ (dict "ports" (list (dict "port" "locks")) "from" $clients)) | nindent 2 }}
+  {{- include "leasehold.networkPolicy" (list $ (dict "ports" (list (dict "port" "locks" "protocol" "TCP")) "from" $clients)) | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- if and (include "leasehold.podLockPolicies" .) (include "leasehold.jobLocks" .) }}
+{{- if and (or (include "leasehold.podLockPolicies" .) (include "leasehold.limitsWrites" .)) (include "leasehold.jobLocks" .) }}
 # Limits the operator's permissions on Jobs. RBAC alone would let it delete any Job, or mark it as complete.
 {{ include "leasehold.podPolicy" (list . "Validating" "-operator-jobs") }}
 spec:

@@ -1,7 +1,16 @@
-{{- if include "leasehold.podLockPolicies" . }}
+{{- $podLocks := include "leasehold.operatorHasFlag" (list . "--pod-locks") }}
+{{- $leaderLabel := include "leasehold.operatorHasFlag" (list . "--leader-label") }}
+{{- if or (include "leasehold.podLockPolicies" .) (and (include "leasehold.limitsWrites" .) (or $podLocks $leaderLabel)) }}
+{{- $spec := list }}
+{{- $metadata := list "labels" "annotations" "generation" "managedFields" }}
 {{- $labels := list }}
-{{- $annotations := list "leasehold.dev/fence" }}
-{{- if or .Values.operator.leaderLabel (has "--leader-label" (.Values.operator.extraArgs | default list)) }}
+{{- $annotations := list }}
+{{- if $podLocks }}
+{{- $spec = list "schedulingGates" }}
+{{- $metadata = append $metadata "finalizers" }}
+{{- $annotations = list "leasehold.dev/fence" }}
+{{- end }}
+{{- if $leaderLabel }}
 {{- $labels = list "leasehold.dev/leader" }}
 {{- $annotations = append $annotations "controller.kubernetes.io/pod-deletion-cost" }}
 {{- end }}
@@ -21,8 +30,8 @@ spec:
   validations:
     {{- /* Each row has a map, the keys that may differ between the old and the new Pod, and a name for the other keys. */}}
     {{- range list
-      (list "dyn(%s.spec)" (list "schedulingGates") "the spec")
-      (list "dyn(%s.metadata)" (list "labels" "annotations" "finalizers" "generation" "managedFields") "the owners or other metadata")
+      (list "dyn(%s.spec)" $spec "the spec")
+      (list "dyn(%s.metadata)" $metadata "the owners or other metadata")
       (list "%s.metadata.?labels.orValue({})" $labels "this label")
       (list "%s.metadata.?annotations.orValue({})" $annotations "this annotation")
     }}
@@ -36,6 +45,7 @@ spec:
       message: >-
         the operator of leasehold may not change {{ last . }} of a Pod. {{ $cause }}
     {{- end }}
+    {{- if $podLocks }}
     - expression: >-
         oldObject.metadata.?finalizers.orValue([]).filter(name, name != 'leasehold.dev/lock') ==
         object.metadata.?finalizers.orValue([]).filter(name, name != 'leasehold.dev/lock')
@@ -55,4 +65,5 @@ spec:
       reason: Forbidden
       message: >-
         the operator of leasehold may remove only the scheduling gate leasehold.dev/lock. {{ $cause }}
+    {{- end }}
 {{- end }}

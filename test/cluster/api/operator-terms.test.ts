@@ -3,10 +3,11 @@ import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
+import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { startElector } from '../../../harness/cluster/elector.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
 import {
-  OPERATOR_RULES,
+  operatorEnvironment,
   startSyncedOperator,
 } from '../../integration/any-server/synced-operator.ts';
 
@@ -18,9 +19,10 @@ const FOREVER_MS = 600_000;
 // kubelet has reported the terminated container.
 test('with only its documented permissions, the operator releases the Lease of a terminated client-go leader', async () => {
   const { cluster, namespace } = fixture();
-  const { kubeconfig } = await fixture().pod('operator', 'operator', OPERATOR_RULES);
+  const environment = await operatorEnvironment(fixture());
+  const kubeconfig = await applicationKubeconfig(cluster, namespace);
   const lease = (): Promise<Lease> => fixture().mustLease('controller');
-  const { program: operator } = await startSyncedOperator(namespace, { KUBECONFIG: kubeconfig });
+  const { program: operator } = await startSyncedOperator(namespace, environment);
   const candidate = async (pod: string): ReturnType<typeof startElector> => {
     await cluster.createPod(namespace, pod, 'controller');
     return startElector({

@@ -395,11 +395,23 @@ test('with operator.createLease=false, the operator creates its own leader elect
   await site.helm('uninstall', 'leasehold', '-n', 'argo');
 });
 
+test('Helm installs again after the deletion of an election that a replica has recreated', async () => {
+  const home = await site.cluster.createNamespace();
+  const install = () => site.helm('install', 'again', chart, '-n', home, '--set=rbac.create=false');
+  await site.cluster.expect('POST', leasePath(home), { metadata: { name: 'leasehold-operator' } });
+  await expect(install()).rejects.toThrow(/Lease "leasehold-operator".* cannot be imported/);
+  await site.kubectl('delete', 'lease', 'leasehold-operator', '-n', home);
+  await install();
+  await site.helm('uninstall', 'again', '-n', home);
+});
+
 test('kubectl installs and removes deploy/ without Helm', async () => {
   const applied = await site.kubectl('apply', '-k', 'deploy');
   expect(applied).toContain('deployment.apps/leasehold-operator created');
   expect(applied).toContain('clusterrole.rbac.authorization.k8s.io/leasehold-application created');
   expect((await site.list(RELEASE)).length).toBeGreaterThan(10);
+  // Fields that the server defaults inside an atomic list would conflict here.
+  await site.kubectl('apply', '--server-side', '-k', 'deploy');
   await site.kubectl('delete', '-k', 'deploy', '--wait=false');
   expect(await site.list(RELEASE)).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { Program, type Finished } from '../../../harness/process/program.ts';
 import { kubeconfigFile, podOf } from '../../../harness/cluster/application.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { definePrometheusKinds } from '../../../harness/cluster/custom-resources.ts';
+import { LEASE_POLICY, PolicyDenials } from '../../../harness/cluster/policy-denials.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { root, runHelm } from '../../../harness/helm/helm.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
@@ -18,12 +19,15 @@ import type { Manifest } from '../../../harness/helm/manifests.ts';
  */
 export class ChartCluster implements AsyncDisposable {
   readonly cluster: Cluster;
+  /** Disposal fails if the policy for the operator's Leases has denied a request that no test has accepted. */
+  readonly denials: PolicyDenials;
   readonly #directory: string;
   /** All resource types that can be listed, separated by commas. */
   #kinds = '';
 
   private constructor(cluster: Cluster, directory: string) {
     this.cluster = cluster;
+    this.denials = new PolicyDenials(cluster, LEASE_POLICY);
     this.#directory = directory;
   }
 
@@ -84,14 +88,26 @@ export class ChartCluster implements AsyncDisposable {
     return (await podOf(this.cluster, namespace, name, serviceAccount)).kubeconfig;
   }
 
+  /** Returns the arguments of an installed operator, for a local process on a free port. */
+  async operatorArgs(namespace: string, deployment: string): Promise<string[]> {
+    const format = 'jsonpath={.spec.template.spec.containers[0].args}';
+    const json = await this.kubectl('get', 'deployment', deployment, '-n', namespace, '-o', format);
+    const args = (JSON.parse(json) as string[]).map((arg) => arg.replace(/^--port=.*/, '--port=0'));
+    return [...args, `--election-namespace=${namespace}`];
+  }
+
   /** Returns a kubeconfig with a client certificate for a human user. */
   async userKubeconfig(user: string): Promise<string> {
     return kubeconfigFile(this.cluster, user, await this.cluster.clientCertificate(user));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.cluster.stop();
-    await rm(this.#directory, { recursive: true });
+    try {
+      await this.denials.check();
+    } finally {
+      await this.cluster.stop();
+      await rm(this.#directory, { recursive: true });
+    }
   }
 }
 

@@ -25,6 +25,7 @@ test('the notes warn only about an upgrade that turns Pod locks off, and their r
   for (const verb of ['install', 'upgrade']) {
     const notes = await site.helm(verb, ...on);
     expect(notes).toContain('Pod locks are on');
+    expect(notes).toContain('operator.limitWrites is on');
     expect(notes).not.toContain('WARNING');
   }
 
@@ -48,4 +49,17 @@ test('the notes of a bare install report the unpublished image and that Pod lock
   const fixed = await site.helm('upgrade', 'leasehold', chart, ...image, '--set', podLocks);
   expect(fixed).toMatch(/Image: registry.example.com\/leasehold:.*Pod locks are on/s);
   expect(fixed).not.toMatch(/NOT PUBLISHED|Pod locks are off/);
+});
+
+test("the notes report that the operator's writes are not limited, and their value limits them", async () => {
+  await using site = await ChartCluster.open();
+  const notes = await site.helm('install', 'leasehold', chart, '--set=operator.leaderLabel=true');
+  expect(notes).toMatch(/limitWrites is off.*any Lease.*any field of a watched Pod/s);
+
+  const [, value = ''] = /To limit it .*, set (.*)\./.exec(notes) ?? [];
+  const fixed = await site.helm('upgrade', 'leasehold', chart, '--reuse-values', '--set', value);
+  expect(fixed).toContain('operator.limitWrites is on');
+  const policies = await site.kubectl('get', 'validatingadmissionpolicies', '-o', 'name');
+  expect(policies).toMatch(/leasehold-operator\.default\n/);
+  expect(policies).toMatch(/leasehold-operator-leases\.default\n/);
 });

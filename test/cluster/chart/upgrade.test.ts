@@ -91,22 +91,26 @@ test.each(
     'f0de2015',
     'c7ad11a9',
   ),
-)('an upgrade from commit %s, and its rollback, keep Pod locks on', async (commit) => {
-  const home = await site.cluster.createNamespace();
-  const released = await chartOf(commit);
-  for (const [command, ...words] of [
-    ['install', released, '--set', 'operator.podLocks=true'],
-    ['upgrade', chart, '--reuse-values'],
-    ['rollback'],
-  ] as const) {
-    await site.helm(command, 'locking', ...words, '-n', home);
-    const kinds = 'deployments,validatingadmissionpolicybindings';
-    const selector = 'app.kubernetes.io/instance=locking';
-    const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
-    for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
-  }
-  await site.helm('uninstall', 'locking', '-n', home);
-});
+)(
+  'an upgrade from commit %s, and its rollback, keep Pod locks on, and only the upgrade limits the operator',
+  async (commit) => {
+    const home = await site.cluster.createNamespace();
+    const released = await chartOf(commit);
+    for (const [command, ...words] of [
+      ['install', released, '--set', 'operator.podLocks=true'],
+      ['upgrade', chart, '--reuse-values'],
+      ['rollback'],
+    ] as const) {
+      await site.helm(command, 'locking', ...words, '-n', home);
+      const kinds = 'deployments,validatingadmissionpolicybindings';
+      const selector = 'app.kubernetes.io/instance=locking';
+      const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
+      for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
+      expect(live.includes('operator-leases'), command).toBe(command === 'upgrade');
+    }
+    await site.helm('uninstall', 'locking', '-n', home);
+  },
+);
 
 /** Returns those of the commits that `LEASEHOLD_RELEASES` selects. */
 function tested(...commits: readonly string[]): string[] {

@@ -7,7 +7,7 @@ import { LONG_TERM } from '../../../harness/util/durations.ts';
 import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
 import {
-  OPERATOR_RULES,
+  operatorEnvironment,
   startSyncedOperator,
 } from '../../integration/any-server/synced-operator.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
@@ -334,11 +334,9 @@ test('held locks survive a handover between two lock servers', async () => {
 test('with the RBAC verb `settle`, the operator releases the Lease of a terminated leader', async () => {
   const { cluster, namespace } = guarded;
   const [first, second] = await Promise.all([guarded.pod('first'), guarded.pod('second')]);
-  const operator = await guarded.pod('operator', 'operator');
-  const subject = { kind: 'ServiceAccount', name: 'operator', namespace } as const;
-  await cluster.grant(namespace, subject, OPERATOR_RULES);
+  const environment = await operatorEnvironment(guarded);
   await guarded.allow('operator', 'settle');
-  const { program } = await startSyncedOperator(namespace, { KUBECONFIG: operator.kubeconfig });
+  const { program } = await startSyncedOperator(namespace, environment);
   const stand = async ({ name, uid, kubeconfig }: typeof first): ReturnType<typeof client> =>
     withMountsOf(uid, () => client(cluster, namespace, { kubeconfig, identity: name }));
   // Long enough that no takeover in this test is caused by an expired Lease.

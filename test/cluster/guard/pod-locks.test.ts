@@ -5,6 +5,7 @@ import { podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
 import { lockingPod, type LockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { recordIn } from '../../../src/protocol/record.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
+import { limitWrites } from '../../../harness/cluster/limit-writes.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { Program } from '../../../harness/process/program.ts';
 import { PACKAGES, findReleased } from '../../release/compatibility/builds.ts';
@@ -86,15 +87,17 @@ describe("the operator, with the chart's permissions", () => {
 
   beforeAll(async () => {
     const { cluster, namespace } = guarded;
-    const { kubeconfig } = await guarded.pod('operator', 'operator');
+    const { kubeconfig, token } = await guarded.pod('operator', 'operator');
     const rules = manifestsOf('deploy/rbac-operator.yaml').flatMap((role) => role.rules ?? []);
     const subject = { kind: 'ServiceAccount', name: 'operator', namespace } as const;
     await cluster.grant(namespace, subject, [...rules, ...POD_LOCK_RULES]);
+    const removeLimit = await limitWrites(cluster, { ...subject, token }, ['--pod-locks']);
     const flags = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
     program = Program.start(['operator', '--pod-locks', ...flags], { KUBECONFIG: kubeconfig });
     await Promise.all([program.printed(/"event":"started"/), findReleased()]);
     return async () => {
       await program.end();
+      await removeLimit();
     };
   });
 

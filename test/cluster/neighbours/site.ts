@@ -4,6 +4,7 @@ import type { V1Deployment } from '@kubernetes/client-node';
 import { podOf } from '../../../harness/cluster/application.ts';
 import { findKubernetesProgram } from '../../../harness/cluster/binaries.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
+import { LEASE_POLICY, PolicyDenials } from '../../../harness/cluster/policy-denials.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { chart, runHelm } from '../../../harness/helm/helm.ts';
 import { SupervisedProcess } from '../../../harness/process/process.ts';
@@ -54,7 +55,10 @@ export class Site implements AsyncDisposable {
     await runHelm(['install', 'leasehold', chart, '-n', HOME, '--set', values], {
       KUBECONFIG: cluster.kubeconfigPath,
     });
-    const { kubeconfig } = await podOf(cluster, HOME, 'operator-0', OPERATOR);
+    const { kubeconfig, token } = await podOf(cluster, HOME, 'operator-0', OPERATOR);
+    const denials = new PolicyDenials(cluster, LEASE_POLICY);
+    await denials.untilEnforced(HOME, token);
+    cleanup.defer(() => denials.check());
     return new Site(cluster, kubeconfig, cleanup.move());
   }
 

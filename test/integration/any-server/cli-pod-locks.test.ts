@@ -3,7 +3,7 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
 import { useFixture } from '../../support/fixture.ts';
-import { OPERATOR_RULES } from './synced-operator.ts';
+import { OPERATOR_RULES, operatorEnvironment } from './synced-operator.ts';
 
 const fixture = useFixture();
 
@@ -18,9 +18,9 @@ async function start(...names: readonly string[]): Promise<Program> {
     ...OPERATOR_RULES,
     { apiGroups: [''], resources: ['pods'], verbs: ['get', 'patch'] },
   ];
-  const { kubeconfig } = await fixture().pod('operator', 'operator', rules);
+  const environment = await operatorEnvironment(fixture(), rules, '--pod-locks');
   const words = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
-  const operator = Program.start(['operator', '--pod-locks', ...words], { KUBECONFIG: kubeconfig });
+  const operator = Program.start(['operator', '--pod-locks', ...words], environment);
   for (const name of names) {
     const labels = { 'leasehold.dev/lock': 'backups' };
     await cluster.expect('POST', pods(), {

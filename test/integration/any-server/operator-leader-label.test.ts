@@ -4,7 +4,7 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
-import { OPERATOR_RULES } from './synced-operator.ts';
+import { OPERATOR_RULES, operatorEnvironment } from './synced-operator.ts';
 import { client, type Client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
@@ -21,11 +21,11 @@ const NEEDED = [
  * Starts an operator that has only these RBAC rules. The embedded API server does not enforce RBAC, so the rules matter
  * only on a real server.
  */
-async function startOperator(name: string, rules: typeof NEEDED): Promise<Program> {
+async function startOperator(rules: typeof NEEDED): Promise<Program> {
   const { namespace } = fixture();
-  const { kubeconfig } = await fixture().pod(name, name, rules);
+  const environment = await operatorEnvironment(fixture(), rules, '--leader-label');
   const words = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
-  return Program.start(['operator', '--leader-label', ...words], { KUBECONFIG: kubeconfig });
+  return Program.start(['operator', '--leader-label', ...words], environment);
 }
 
 async function candidate(pod: string): Promise<Client & { uid: string }> {
@@ -76,7 +76,7 @@ describe('leasehold operator --leader-label', () => {
         });
         await writeEndpoints('POST', [first.uid]);
       }
-      const operator = await startOperator('labeller', NEEDED);
+      const operator = await startOperator(NEEDED);
       const options = { ...LONG_TERM, leaderLabel: true };
       await first.leasehold.election('web', options).acquire();
       await eventually('the label of the first', async () => (await labelled())[0] === 'web-0');
@@ -99,7 +99,7 @@ describe('leasehold operator --leader-label', () => {
 
   onlyIf(!isEmbedded).test('reports missing permissions at startup', async () => {
     const { namespace } = fixture();
-    const refused = await (await startOperator('weak', [...OPERATOR_RULES, SERVICES])).finished;
+    const refused = await (await startOperator([...OPERATOR_RULES, SERVICES])).finished;
     expect(refused).toMatchObject({ code: 77, output: '' });
     expect(refused.errors).toContain(
       `patch pods in namespace ${namespace}: add to a Role there { apiGroups: [""], resources: ["pods"], verbs: ["patch"] }`,

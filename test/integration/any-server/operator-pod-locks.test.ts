@@ -5,7 +5,7 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
-import { OPERATOR_RULES } from './synced-operator.ts';
+import { OPERATOR_RULES, operatorEnvironment } from './synced-operator.ts';
 
 const fixture = useFixture();
 const RULES = [
@@ -15,9 +15,9 @@ const RULES = [
 
 async function startOperator(rules: typeof RULES): Promise<Program> {
   const { namespace } = fixture();
-  const { kubeconfig } = await fixture().pod('operator', 'operator', rules);
+  const environment = await operatorEnvironment(fixture(), rules, '--pod-locks');
   const words = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
-  return Program.start(['operator', '--pod-locks', ...words], { KUBECONFIG: kubeconfig });
+  return Program.start(['operator', '--pod-locks', ...words], environment);
 }
 
 function pods(): string {

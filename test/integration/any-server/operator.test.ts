@@ -1,11 +1,11 @@
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { eventually, type Program } from '../../../harness/process/program.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { reportEnd } from './kubelet.ts';
-import { startSyncedOperator } from './synced-operator.ts';
+import { operatorEnvironment, startSyncedOperator } from './synced-operator.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { withMountsOf } from '../../support/mounts.ts';
 
@@ -13,10 +13,15 @@ const fixture = useFixture();
 /** Longer than any test, so that no lock is freed by TTL expiry. */
 const TTL = '600s';
 
+let environment: { KUBECONFIG: string };
+
+beforeEach(async () => {
+  environment = await operatorEnvironment(fixture());
+});
+
 /** Starts an operator replica for this file's namespace, and waits until it has synced. */
 function startOperator(): ReturnType<typeof startSyncedOperator> {
-  const { namespace, environment } = fixture();
-  return startSyncedOperator(namespace, environment);
+  return startSyncedOperator(fixture().namespace, environment);
 }
 
 async function stop(program: Program): Promise<void> {

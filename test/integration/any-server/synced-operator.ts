@@ -1,3 +1,9 @@
+import { onTestFinished } from 'vitest';
+import type { ClusterAccess } from '../../../harness/cluster/access.ts';
+import { podOf } from '../../../harness/cluster/application.ts';
+import { limitWrites } from '../../../harness/cluster/limit-writes.ts';
+import type { PolicyRule } from '../../../harness/cluster/objects.ts';
+import { hasAdmissionPolicies } from '../../../harness/cluster/shared.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 
 /**
@@ -14,6 +20,26 @@ export const OPERATOR_RULES = [
     verbs: ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'],
   },
 ];
+
+/**
+ * Creates the Pod and the ServiceAccount `operator` with these permissions, and returns the Pod's environment. On a real
+ * API server, the chart's policies limit the account's writes, and the test fails if they deny one.
+ *
+ * @param flags - those of the operator, such as `--pod-locks`
+ */
+export async function operatorEnvironment(
+  { cluster, namespace }: { readonly cluster: ClusterAccess; readonly namespace: string },
+  rules: readonly PolicyRule[] = OPERATOR_RULES,
+  ...flags: readonly string[]
+): Promise<{ KUBECONFIG: string }> {
+  const name = 'operator';
+  await cluster.grant(namespace, { kind: 'ServiceAccount', name, namespace }, rules);
+  const { token, kubeconfig } = await podOf(cluster, namespace, name, name);
+  if (hasAdmissionPolicies) {
+    onTestFinished(await limitWrites(cluster, { namespace, name, token }, flags));
+  }
+  return { KUBECONFIG: kubeconfig };
+}
 
 /**
  * Starts an operator replica for one namespace, and waits until its informers have synced. Tests depend on the sync:

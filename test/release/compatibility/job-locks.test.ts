@@ -1,6 +1,8 @@
 /** Only the real API server stores Jobs. The test acts as the Job controller and the kubelet. */
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
+import { podOf } from '../../../harness/cluster/application.ts';
+import { limitWrites } from '../../../harness/cluster/limit-writes.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { eventually, type Program } from '../../../harness/process/program.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
@@ -17,6 +19,7 @@ const HAS_JOB_LOCKS = isSince('ae1e30f1a704');
 
 let server: Cluster;
 let cluster: MixedCluster;
+let kubeconfig: string;
 
 beforeAll(async () => {
   server = await startCluster();
@@ -24,15 +27,27 @@ beforeAll(async () => {
   await server.expect('POST', '/api/v1/namespaces/default/serviceaccounts', {
     metadata: { name: 'default' },
   });
+  const account = { kind: 'ServiceAccount', namespace: 'default', name: 'operator' };
+  await server.expect('POST', '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
+    metadata: { name: 'operator' },
+    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: [account],
+  });
+  const pod = await podOf(server, account.namespace, 'operator', account.name);
+  kubeconfig = pod.kubeconfig;
+  const flags = ['--pod-locks', '--job-locks'];
+  const removeLimit = await limitWrites(server, { ...account, token: pod.token }, flags);
   return async () => {
+    await using _server = server;
     await cluster[Symbol.asyncDispose]();
-    await server[Symbol.asyncDispose]();
+    await removeLimit();
   };
 });
 
 function startOperator(version: Version): Program {
   const flags = version === 'current' || HAS_JOB_LOCKS ? ['--job-locks'] : [];
-  const operator = cluster.start(version, 'operator', '--port', '0', '--pod-locks', ...flags);
+  const words = ['operator', '--kubeconfig', kubeconfig, '--port', '0', '--pod-locks'];
+  const operator = cluster.start(version, ...words, ...flags);
   onTestFinished(async () => {
     await operator.end();
   });

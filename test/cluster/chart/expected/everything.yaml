@@ -75,6 +75,7 @@ NetworkPolicy leasehold-operator:
     ingress:
       - ports:
           - port: metrics
+            protocol: TCP
         from:
           - namespaceSelector:
               matchLabels:
@@ -82,7 +83,9 @@ NetworkPolicy leasehold-operator:
     egress:
       - ports:
           - port: 443
+            protocol: TCP
           - port: 6443
+            protocol: TCP
         to:
           - ipBlock:
               cidr: 10.0.0.1/32

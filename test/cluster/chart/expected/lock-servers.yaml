@@ -49,20 +49,25 @@ NetworkPolicy leasehold-server-orders:
     ingress:
       - ports:
           - port: metrics
+            protocol: TCP
         from:
           - namespaceSelector:
               matchLabels:
                 kubernetes.io/metadata.name: monitoring
       - ports:
           - port: locks
+            protocol: TCP
         from:
           - podSelector: {}
     egress:
       - ports:
           - port: 443
+            protocol: TCP
           - port: 6443
+            protocol: TCP
       - ports:
           - port: 7118
+            protocol: TCP
 Deployment leasehold-server-users:
   metadata:
     namespace: shop
@@ -151,12 +156,14 @@ NetworkPolicy leasehold-server-users:
     ingress:
       - ports:
           - port: metrics
+            protocol: TCP
         from:
           - namespaceSelector:
               matchLabels:
                 kubernetes.io/metadata.name: monitoring
       - ports:
           - port: locks
+            protocol: TCP
         from:
           - namespaceSelector:
               matchLabels:

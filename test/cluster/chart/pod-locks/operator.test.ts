@@ -103,10 +103,7 @@ function rejectionOf(patch: object, path = target): Promise<string | undefined> 
 
 /** Runs the operator with the arguments and the ServiceAccount of the installed Deployment. */
 async function startOperator(): Promise<Program & AsyncDisposable> {
-  const format = 'jsonpath={.spec.template.spec.containers[0].args}';
-  const json = await site.kubectl('get', 'deployment', ACCOUNT, '-n', HOME, '-o', format);
-  const args = (JSON.parse(json) as string[]).map((arg) => arg.replace(/^--port=.*/, '--port=0'));
-  const operator = Program.start([...args, `--election-namespace=${HOME}`], {
+  const operator = Program.start(await site.operatorArgs(HOME, ACCOUNT), {
     KUBECONFIG: credentials.kubeconfig,
   });
   return Object.assign(operator, {
