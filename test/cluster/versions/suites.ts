@@ -14,7 +14,11 @@ export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
 /** The folders and files with the tests of each suite. */
 const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
-  'pod-locks': ['test/cluster/chart/pod-locks/', 'test/cluster/guard/pod-locks.test.ts'],
+  'pod-locks': [
+    'test/cluster/chart/pod-locks/',
+    'test/cluster/chart/limit-writes/',
+    'test/cluster/guard/pod-locks.test.ts',
+  ],
   conformance: ['test/cluster/conformance/'],
   guard: ['test/cluster/guard/'],
   real: ['test/cluster/api/', 'test/integration/any-server/'],
