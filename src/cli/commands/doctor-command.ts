@@ -17,6 +17,7 @@ results. It checks
   the API server's latency, and how long an outage the TTL tolerates
   overdue sessions, stuck locks and deadlocks, with commands to repair them
   locks whose holderIdentity was overwritten
+  reservations that block a queue, were edited, or hold no lock
   broken barriers, recent takeovers of elections, and old locks of Terraform
   whether the lock servers are reachable, and have enough replicas
   whether the guard protects this namespace, and whether an operator runs

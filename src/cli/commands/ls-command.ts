@@ -12,6 +12,7 @@ that nobody holds or waits for has no Lease and is not listed.
 
 The state of a lock
   held         its holder renews its session
+  reserved     a reservation holds it, until 'leasehold unreserve'
   overdue      the session was not renewed within its TTL. The first waiter
                takes the lock over. Without a waiter, the lock stays overdue
                until a process requests it.
