@@ -20,7 +20,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./contended/measure.ts'),
   ],
   crowd: [
-    'hundreds of new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; --guard adds the guard, and --ttl=60 sets the TTL in seconds',
+    'hundreds of new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; --connected repeats bursts of connected clients, --guard adds the guard, and --ttl=60 sets the TTL in seconds',
     () => import('./crowd/measure.ts'),
   ],
   costs: ['the CPU time of requests and events (needs Linux)', () => import('./crowd/costs.ts')],

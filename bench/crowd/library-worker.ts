@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { serve } from '../../harness/process/worker.ts';
 import { monotonic } from '../../harness/util/statistics.ts';
 import type * as Library from '../../src/index.ts';
-import { HOLD_MS, LOCK, TIMEOUT_MS, type Call, type Completion } from './scenarios.ts';
+import { HOLD_MS, LOCK, TIMEOUT_MS, type Call, type Completion, type Tick } from './scenarios.ts';
 
 export interface Clients {
   /** The path of the library's entry point. */
@@ -12,6 +12,8 @@ export interface Clients {
   readonly namespace: string;
   /** In milliseconds. */
   readonly ttl: number;
+  /** In milliseconds. */
+  readonly restAfter?: number;
   readonly pods: readonly { readonly name: string; readonly kubeconfig: string }[];
 }
 
@@ -33,6 +35,19 @@ const calls: Record<Call, (client: Library.Leasehold) => Promise<unknown>> = {
   close: (client) => client.close(),
 };
 
+const TICK_HOLD_MS = { readers: 50, semaphore: 50, lock: 10 };
+
+/** Takes the lock once, and returns the time of the grant. */
+async function onTick(client: Library.Leasehold, tick: Tick): Promise<number> {
+  const name = `${LOCK}-${tick}`;
+  const locks = {
+    readers: () => client.readWriteLock(name).read,
+    semaphore: () => client.semaphore(name, { permits: 10 }),
+    lock: () => client.lock(name),
+  };
+  return locks[tick]().run(() => sleep(TICK_HOLD_MS[tick], monotonic()), limit);
+}
+
 function onEvent({ type }: Library.LeaseholdEvent): void {
   if (type.endsWith('lost')) losses += 1;
 }
@@ -52,15 +67,17 @@ async function loop(client: Library.Leasehold, pauseMs: number): Promise<number>
 }
 
 serve({
-  async connect({ library, namespace, pods, ttl }: Clients) {
+  async connect({ library, pods, ...options }: Clients) {
     const { connect } = (await import(pathToFileURL(library).href)) as typeof Library;
     for (const { name, kubeconfig } of pods) {
-      clients.push(await connect({ kubeconfig, namespace, identity: name, ttl, onEvent }));
+      clients.push(await connect({ ...options, kubeconfig, identity: name, onEvent }));
     }
     eventLoopDelay.enable();
   },
   run: (call: Call): Promise<Completion[]> =>
     Promise.all(clients.map((client) => calls[call](client).then(monotonic, () => null))),
+  tick: (tick: Tick): Promise<Completion[]> =>
+    Promise.all(clients.map((client) => onTick(client, tick).catch(() => null))),
   async holdAndLead() {
     for (const client of clients) {
       await client.lock('held').acquire();

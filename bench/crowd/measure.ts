@@ -1,49 +1,50 @@
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { ClusterAccess } from '../../harness/cluster/access.ts';
-import { applicationRules, podOf } from '../../harness/cluster/application.ts';
 import { Guarded } from '../../harness/cluster/guarded.ts';
 import { sharedCluster, startSharedCluster } from '../../harness/cluster/shared.ts';
-import { Worker } from '../../harness/process/worker.ts';
+import type { Worker } from '../../harness/process/worker.ts';
 import { monotonic, sum } from '../../harness/util/statistics.ts';
-import { newestRelease } from '../support/newest-release.ts';
 import type { Figure } from '../support/report.ts';
 import type { BaselineRun } from './baseline-worker.ts';
-import type { Clients } from './library-worker.ts';
+import { CONNECTED_RUNS, measureConnected } from './connected.ts';
 import { MEANINGS, sample, type Sample } from './sample.ts';
-import { SCENARIOS, TIMEOUT_MS, type Completion, type Scenario } from './scenarios.ts';
+import { parseRun, SCENARIOS, TIMEOUT_MS, type Completion, type Run } from './scenarios.ts';
+import { libraryOf, PROCESSES, sharesOf, startClients, startWorker } from './workers.ts';
 
 const DEFAULT_RUNS = ['lock:30', 'lock:100', 'lock:200', 'lock:300', 'busy:100', 'mixed:100'];
-const PROCESSES = 4;
 const BYSTANDER_PAUSE_MS = 250;
-const SERVICE_ACCOUNT = 'crowd';
-const CHECKOUT = join(import.meta.dirname, '../../src/index.ts');
 
 /**
  * Measures new clients that all call at the same moment, without a warm-up. Each client has its own Pod, session and
  * connections. An argument such as `lock:200` names a scenario and the number of clients; `lock:200:released` runs it on
- * the newest release.
+ * the newest release, and `lock:200:0.9.0` on that version. `--connected` measures clients that have called before.
  */
 export async function measure(): Promise<Figure[]> {
   const { values, positionals } = parseArgs({
     args: process.argv.slice(3),
     allowPositionals: true,
-    options: { guard: { type: 'boolean', default: false }, ttl: { type: 'string', default: '15' } },
+    options: {
+      connected: { type: 'boolean', default: false },
+      guard: { type: 'boolean', default: false },
+      ttl: { type: 'string', default: '15' },
+    },
   });
-  const runs = (positionals.length > 0 ? positionals : DEFAULT_RUNS).map(parseRun);
+  const defaults = values.connected ? CONNECTED_RUNS : DEFAULT_RUNS;
+  const runs = (positionals.length > 0 ? positionals : defaults).map(parseRun);
   await using stack = new AsyncDisposableStack();
   stack.defer(await startSharedCluster({ servingKey: 'rsa' }));
   const cluster = stack.adopt(await sharedCluster(), (access) => access.close());
+  const newNamespace = async (): Promise<string> =>
+    values.guard ? (await Guarded.open()).namespace : cluster.createNamespace();
+  if (values.connected) return await measureConnected(cluster, newNamespace, runs);
   const figures: Figure[] = [];
-  for (const { name, scenario, size } of runs) {
-    const namespace = values.guard
-      ? (await Guarded.open()).namespace
-      : await cluster.createNamespace();
+  for (const run of runs) {
+    const { name, scenario, size, release } = run;
     const { crowd, bystanderMs, drainMs, lagMs, losses } = await runCrowd(
       cluster,
-      namespace,
-      scenario,
-      { size, ttl: Number(values.ttl) * 1_000 },
+      await newNamespace(),
+      run,
+      Number(values.ttl) * 1_000,
     );
     figures.push(
       ...figuresOf(name, crowd),
@@ -67,7 +68,7 @@ export async function measure(): Promise<Figure[]> {
         meaning: 'the wait of one more client after the last call has ended, in s',
       });
     }
-    if (scenario !== SCENARIOS.lock) continue;
+    if (scenario !== SCENARIOS.lock || release !== undefined) continue;
     const baseline = await runBaseline(cluster, size);
     figures.push(...figuresOf(`baseline:${String(size)}`, baseline), {
       name: `${name}/ratio`,
@@ -76,18 +77,6 @@ export async function measure(): Promise<Figure[]> {
     });
   }
   return figures;
-}
-
-function parseRun(name: string): { name: string; scenario: Scenario; size: number } {
-  const [, kind = '', size, released] = /^([a-z-]+):([1-9]\d*)(:released)?$/.exec(name) ?? [];
-  const scenario = SCENARIOS[kind];
-  if (!scenario) {
-    const known = Object.keys(SCENARIOS).join(', ');
-    throw new TypeError(
-      `"${name}" must look like lock:200 or lock:200:released; the scenarios are ${known}`,
-    );
-  }
-  return { name, scenario: released ? { ...scenario, released: 1 } : scenario, size: Number(size) };
 }
 
 interface CrowdResult {
@@ -102,20 +91,20 @@ interface CrowdResult {
 async function runCrowd(
   cluster: ClusterAccess,
   namespace: string,
-  { call, setup, released = 0, busy = 0 }: Scenario,
-  { size, ttl }: { readonly size: number; readonly ttl: number },
+  { scenario: { call, setup, released = 0, busy = 0 }, size, release }: Run,
+  ttl: number,
 ): Promise<CrowdResult> {
   await using stack = new AsyncDisposableStack();
-  const start = async (where: string, count: number, library = CHECKOUT): Promise<Worker> => {
-    const worker = startWorker(stack, 'library-worker.ts');
-    const pods = await createPods(cluster, where, `pod-${String(worker.pid)}`, count);
-    await worker.call('connect', { library, namespace: where, pods, ttl } satisfies Clients);
-    return worker;
-  };
+  const start = async (where: string, count: number, version?: string): Promise<Worker> =>
+    startClients(stack, cluster, count, {
+      library: await libraryOf(version),
+      namespace: where,
+      ttl,
+    });
   const workers: Worker[] = [];
   for (const [index, count] of sharesOf(size).entries()) {
-    const library = index < released * PROCESSES ? await releasedLibrary() : CHECKOUT;
-    workers.push(await start(namespace, count, library));
+    const version = release ?? (index < released * PROCESSES ? 'released' : undefined);
+    workers.push(await start(namespace, count, version));
   }
   const regulars = busy > 0 ? [await start(namespace, busy)] : [];
   const looping = regulars.map((worker) => worker.call('loop', 0));
@@ -156,41 +145,6 @@ async function runBaseline(cluster: ClusterAccess, size: number): Promise<Sample
       worker.call<Completion[]>('run', { ...site, clients } satisfies BaselineRun),
     ),
   );
-}
-
-/** The workers are killed, because their `close()` would be another crowd. */
-function startWorker(stack: AsyncDisposableStack, file: string): Worker {
-  const worker = new Worker(join(import.meta.dirname, file), [], process.env);
-  return stack.adopt(worker, () => worker.kill());
-}
-
-async function createPods(
-  cluster: ClusterAccess,
-  namespace: string,
-  prefix: string,
-  count: number,
-): Promise<Clients['pods']> {
-  await cluster.grant(
-    namespace,
-    { kind: 'ServiceAccount', name: SERVICE_ACCOUNT, namespace },
-    applicationRules(),
-  );
-  const pods = [];
-  for (let index = 0; index < count; index += 1) {
-    const name = `${prefix}-${String(index)}`;
-    const { kubeconfig } = await podOf(cluster, namespace, name, SERVICE_ACCOUNT);
-    pods.push({ name, kubeconfig });
-  }
-  return pods;
-}
-
-async function releasedLibrary(): Promise<string> {
-  return join((await newestRelease()).directory, 'dist/index.js');
-}
-
-/** Divides the clients among the processes. */
-function sharesOf(size: number): number[] {
-  return Array.from({ length: PROCESSES }, (_, index) => Math.floor((size + index) / PROCESSES));
 }
 
 function figuresOf(name: string, result: Sample): Figure[] {

@@ -26,6 +26,32 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   counter: { call: 'add' },
 };
 
+export interface Run {
+  /** The argument, such as `lock:200:released`. */
+  readonly name: string;
+  readonly scenario: Scenario;
+  readonly size: number;
+  /** The version of all clients, or `released` for the newest release. Undefined for the checkout. */
+  readonly release: string | undefined;
+}
+
+export function parseRun(name: string): Run {
+  const [, kind = '', size, release] =
+    /^([a-z-]+):([1-9]\d*)(?::(released|\d+\.\d+\.\d+))?$/.exec(name) ?? [];
+  const scenario = SCENARIOS[kind];
+  if (!scenario) {
+    const known = Object.keys(SCENARIOS).join(', ');
+    throw new TypeError(
+      `"${name}" must look like lock:200, lock:200:released or lock:200:0.9.0; the scenarios are ${known}`,
+    );
+  }
+  return { name, scenario, size: Number(size), release };
+}
+
+/** The scenarios that connected clients can repeat. */
+export const TICKS = ['readers', 'semaphore', 'lock'] as const;
+export type Tick = (typeof TICKS)[number];
+
 export const LOCK = 'crowded';
 export const HOLD_MS = 20;
 /** Ends a run that has collapsed. */
