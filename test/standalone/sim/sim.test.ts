@@ -7,6 +7,7 @@ const SCENARIOS = [
   ...DEFAULT_SCENARIOS.map(({ name }) => name),
   'availability',
   'busy',
+  'cache-stalls',
   'deaths',
   'finalizers',
   'outages',

@@ -1,3 +1,4 @@
+import { CacheStall } from '../world/cache-stall.ts';
 import { READS, type Verb } from '../world/network.ts';
 import type { ApiServer } from '../world/control-plane.ts';
 import type { FaultKind, FaultContext } from './fault-kind.ts';
@@ -99,6 +100,20 @@ export const SERVERS = {
       );
       later(duration / 4, stop);
       return 'everybody';
+    },
+  },
+} satisfies Record<string, FaultKind>;
+
+/** The watch cache of an API server stalls, which on Kubernetes 1.38 also delays reads and writes. */
+export const CACHE_STALLS = {
+  'watch cache stalled': {
+    weight: 6,
+    inject: ({ world, victim, duration, later }) => {
+      const { server } = victim.requests.network;
+      if (!server.up || server.cacheStall) return undefined;
+      const stall = new CacheStall(world, server);
+      later(duration * 2, () => stall.end());
+      return 'an API server';
     },
   },
 } satisfies Record<string, FaultKind>;

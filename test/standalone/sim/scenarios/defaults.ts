@@ -2,7 +2,7 @@ import { FAILOVERS } from '../faults/failovers.ts';
 import { FINALIZERS } from '../faults/finalizers.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { UNSAFE_ACTIONS, MANUAL_EDITS } from '../faults/manual-actions.ts';
-import { ETCD, PARTIAL_OUTAGES, SERVERS } from '../faults/servers.ts';
+import { CACHE_STALLS, ETCD, PARTIAL_OUTAGES, SERVERS } from '../faults/servers.ts';
 import { ScenarioRunner, type ScenarioConfig } from '../scenario-runner.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
@@ -86,6 +86,15 @@ export const failovers = stagedScenario('failovers', {
   elections: ['controller', 'scheduler', 'indexer'],
   processes: 7,
   faults: { ...COMMON_FAULTS, ...PARTIAL_OUTAGES, ...FAILOVERS },
+});
+
+/** The watch cache of an API server stalls for up to 30 s, among the other faults. */
+export const cacheStalls = stagedScenario('cache-stalls', {
+  ...BASE_CONFIG,
+  elections: ['controller'],
+  supervised: 0.3,
+  reads: 0.3,
+  faults: { ...COMMON_FAULTS, ...CACHE_STALLS },
 });
 
 /** Records are deleted under a finalizer. There are many locks, so that they are often free. */

@@ -4,7 +4,15 @@ import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
 import { podLocks } from './pod-locks.ts';
-import { busy, DEFAULT_SCENARIOS, failovers, finalizers, limits, rests } from './defaults.ts';
+import {
+  busy,
+  cacheStalls,
+  DEFAULT_SCENARIOS,
+  failovers,
+  finalizers,
+  limits,
+  rests,
+} from './defaults.ts';
 import { outages } from './outages.ts';
 import { extending, stalled } from './patch-streams.ts';
 import { crowd, deaths, fullQueue } from './queues.ts';
@@ -18,6 +26,7 @@ import { shared } from './shared.ts';
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
   availability,
   busy,
+  cacheStalls,
   crowd,
   deaths,
   doubt,

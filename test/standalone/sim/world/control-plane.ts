@@ -1,5 +1,6 @@
 import { wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
+import type { CacheStall } from './cache-stall.ts';
 
 /** One simulated API server, which may be down and has its own clock. */
 export class ApiServer {
@@ -8,6 +9,8 @@ export class ApiServer {
   skew = 0;
   /** How far the server's watch cache lags behind etcd, in ms. */
   lag = 0;
+  /** Set while the server's watch cache receives nothing from etcd. */
+  cacheStall: CacheStall | undefined;
   /** Incremented on each restart. A request is lost if this number changes while the request is in flight. */
   incarnation = 0;
   /** The oldest resourceVersion in the watch cache. A watch from an older version ends with 410. */
@@ -40,6 +43,7 @@ export class ApiServer {
     this.up = false;
     this.incarnation += 1;
     for (const cut of [...this.#watches]) cut();
+    this.cacheStall = undefined;
   }
 }
 

@@ -32,6 +32,8 @@ export interface SentRequest {
   needsNewConnection?: boolean | undefined;
   /** The connection pool; `requests` by default. */
   lane?: Lane | undefined;
+  /** Whether the request is a GET with `resourceVersion=0`, which accepts any state of the watch cache. */
+  isCachedRead?: boolean;
   /** The server's result, set as soon as the server has handled the request. */
   result?: Outcome<unknown>;
   /** The fault that was injected into the request, if any. */
@@ -173,11 +175,17 @@ class RoundTrip<T> {
         if (back === undefined) dropResponse(outcome);
         else this.#respond(outcome, back);
       };
+      const isCancelled = (): boolean => this.over;
+      const admit = (): void => {
+        if (world.load) world.load.admit(request, handle, isCancelled);
+        else handle();
+      };
       this.#transmit(READS.has(request.verb) ? 'read' : 'write', leaves + there, () => {
         if (leavesAt >= this.#network.endedAt || !this.#mayArrive(leaves)) return;
         if (this.over && fault?.kind === 'slow' && fault.isDropped) return;
-        if (world.load) world.load.admit(request, handle, () => this.over);
-        else handle();
+        const { cacheStall } = this.#server;
+        if (cacheStall && request.name !== READINESS) cacheStall.admit(request, admit, isCancelled);
+        else admit();
       });
     };
     const lost = (after: number | undefined): void => {

@@ -112,6 +112,11 @@ export class LeaseStore {
     return done(last.lease, this.#wall());
   }
 
+  /** The number of writes of this Lease after `revision`. */
+  writesSince(name: string, revision: number): number {
+    return this.eventsOf(name).filter(({ version }) => version > revision).length;
+  }
+
   create(lease: Lease, writer = LEASEHOLD): LeaseOutcome {
     const { name } = lease.metadata;
     if (this.#leases.has(name)) {
@@ -280,7 +285,8 @@ export class LeaseStore {
   }
 }
 
-function mismatchOf({ metadata }: Lease, { uid, resourceVersion }: Conditions) {
+/** Returns the 409 response if the Lease does not meet these preconditions. */
+export function mismatchOf({ metadata }: Lease, { uid, resourceVersion }: Conditions) {
   if (uid !== undefined && uid !== metadata.uid) {
     return conflict(metadata.name, 'Precondition failed: UID');
   }

@@ -57,8 +57,11 @@ export class WatchConnection implements OpenWatch {
     else this.#onClose.push(end);
   }
 
+  /** Sends an event of the watch cache. */
   send(line: string): void {
-    this.#deliver(() => this.stream.push(`${line}\n`), this.#world.load?.enqueueEvent(this.name));
+    const { cacheStall } = this.#server;
+    if (cacheStall) cacheStall.defer(() => this.#write(line));
+    else this.#write(line);
   }
 
   /** Ends the stream normally. */
@@ -91,8 +94,12 @@ export class WatchConnection implements OpenWatch {
   /** Sends an ERROR event and ends the stream. */
   fail(code: number, message: string): void {
     const object = { kind: 'Status', status: 'Failure', code, message };
-    this.send(JSON.stringify({ type: 'ERROR', object }));
+    this.#write(JSON.stringify({ type: 'ERROR', object }));
     this.finish();
+  }
+
+  #write(line: string): void {
+    this.#deliver(() => this.stream.push(`${line}\n`), this.#world.load?.enqueueEvent(this.name));
   }
 
   #deliver(task: () => void, queuedMs = 0): void {

@@ -2,6 +2,7 @@ import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { done, refused } from './responses.ts';
+import { BLOCK_TIMEOUT_MS } from './cache-stall.ts';
 import type { ApiServer } from './control-plane.ts';
 import { lineOf, type StoreEvent } from './store.ts';
 import { WatchConnection, type OpenWatch } from './watch-connection.ts';
@@ -39,6 +40,14 @@ export function openWatch(
   if (!world.watchProgress && bookmarks && isFromNow) {
     connection.fail(500, 'the required storage feature RequestWatchProgress is disabled');
     return done(connection.stream, world.controlPlane.wall());
+  }
+  if (initial && server.cacheStall) {
+    // The initial events must be current, and a watch has no fallback to etcd.
+    const cancel = time.schedule(BLOCK_TIMEOUT_MS, () =>
+      connection.fail(504, 'Timeout: Too large resource version'),
+    );
+    server.cacheStall.defer(cancel);
+    connection.onClose(cancel);
   }
   if (isFromNow) {
     // If the watch cache lags, the watch starts with an old state of the Lease. The newer events follow.
