@@ -1,10 +1,12 @@
 /**
  * Reports the project's runtimes and base images that reach their end of life within three months. In CI, such a
  * finding is an error. Elsewhere it is only a warning, so that the checks still pass on an old version of leasehold.
+ * Also says when a Kubernetes version is due that `npm run versions` does not know. That is never an error.
  *
  * Run `node scripts/check-support.ts [DATE]`. DATE, such as 2028-01-31, replaces the current date.
  */
 import { readFileSync } from 'node:fs';
+import { allPairs, minorOf } from '../test/cluster/versions/pairs.ts';
 
 interface Use {
   readonly file: string;
@@ -39,7 +41,18 @@ const USES: readonly Use[] = [
   },
 ];
 
-type Support = Readonly<Record<string, { readonly until: string; readonly source: string }>>;
+/** Kubernetes has three minor releases a year. */
+const KUBERNETES_CYCLE_MONTHS = 4;
+const PAIRS_FILE = 'test/cluster/versions/pairs.ts';
+
+interface Release {
+  /** The month of the release, such as `2026-12`. Only the newest tested Kubernetes needs it. */
+  readonly released?: string;
+  readonly until?: string;
+  readonly source: string;
+}
+
+type Support = Readonly<Record<string, Release>>;
 const support = JSON.parse(
   readFileSync(new URL('support.json', import.meta.url), 'utf8'),
 ) as Support;
@@ -59,6 +72,19 @@ for (const { file, pattern, product, months = 3 } of USES) {
     unknown.push(`${file}: scripts/support.json has no ${product} ${found ?? 'release for it'}`);
   } else if (monthsLater(today, months) > until) {
     ending.set(release, [...(ending.get(release) ?? []), file]);
+  }
+}
+
+const newest = minorOf((await allPairs()).at(-1)?.kubernetes ?? '');
+const { released } = support[`Kubernetes ${newest}`] ?? {};
+if (released === undefined) {
+  unknown.push(`${PAIRS_FILE}: scripts/support.json has no release month of Kubernetes ${newest}`);
+} else {
+  const due = monthsLater(released, KUBERNETES_CYCLE_MONTHS).slice(0, 7);
+  if (today >= due) {
+    console.log(
+      `The Kubernetes release after ${newest} is due in ${due}. When it is out, add it to ${PAIRS_FILE} and scripts/support.json, and run: npm run versions`,
+    );
   }
 }
 

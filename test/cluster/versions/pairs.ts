@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pinnedVersion } from '../../../harness/cluster/binaries.ts';
 
-/** The older Kubernetes versions to test. harness/cluster/go.mod pins the newest version, which all other tests use. */
+/** The Kubernetes versions to test before and after the default, which harness/cluster/go.mod pins for all other tests. */
 const OLDER_KUBERNETES = [
   '1.29.6',
   '1.30.14',
@@ -12,6 +12,7 @@ const OLDER_KUBERNETES = [
   '1.35.12',
   '1.36.8',
 ];
+const NEWER_KUBERNETES = ['1.38.0-rc.0'];
 /**
  * An older etcd version, and the Kubernetes versions to test with that etcd. Many clusters still run etcd 3.5, and some
  * API server versions use different read paths with etcd 3.5.
@@ -35,8 +36,8 @@ const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
 /** Returns every combination of API server and storage backend that leasehold is tested on, oldest API server first. */
 export async function allPairs(): Promise<readonly Pair[]> {
   const etcd = await pinnedVersion(join(clusterModule, 'etcd'), 'go.etcd.io/etcd/server/v3');
-  const newest = await pinnedVersion(clusterModule, 'k8s.io/kubernetes');
-  return [...OLDER_KUBERNETES, newest].flatMap((kubernetes) => {
+  const pinned = await pinnedVersion(clusterModule, 'k8s.io/kubernetes');
+  return [...OLDER_KUBERNETES, pinned, ...NEWER_KUBERNETES].flatMap((kubernetes) => {
     const minor = minorOf(kubernetes);
     return [
       pair(kubernetes, 'etcd', etcd),

@@ -51,10 +51,10 @@ export async function findPrograms(
   return directory;
 }
 
-/** Returns the version that a kube-apiserver binary reports, such as `1.36.8`. */
+/** Returns the version that a kube-apiserver binary reports, such as `1.36.8` or `1.38.0-rc.0`. */
 export function versionOf(apiServer: string): string {
   const output = execFileSync(resolve(apiServer), ['--version'], { encoding: 'utf8' });
-  const version = /^Kubernetes v(\d+\.\d+\.\d+)/.exec(output)?.[1];
+  const version = /^Kubernetes v(\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)/.exec(output)?.[1];
   if (version === undefined) throw new TypeError(`${apiServer} is not a kube-apiserver`);
   return version;
 }

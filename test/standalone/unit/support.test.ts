@@ -1,8 +1,8 @@
-import { spawnSync } from 'node:child_process';
+import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 
 /** Runs scripts/check-support.ts, the end-of-life check of Node and Debian, as if today were `day`. */
-function check(day: string, ci: string): { status: number | null; stderr: string } {
+function check(day: string, ci: string): SpawnSyncReturns<string> {
   return spawnSync(process.execPath, ['scripts/check-support.ts', day], {
     encoding: 'utf8',
     env: { ...process.env, CI: ci },
@@ -26,5 +26,15 @@ describe('the end-of-life check of Node and Debian', () => {
     const { status, stderr } = check('2099-01-01', '');
     expect(status).toBe(0);
     expect(stderr).toMatch(/^Debian \d+ /m);
+  });
+});
+
+describe('the reminder of a newer Kubernetes', () => {
+  it('appears four months after the newest tested release, and does not fail in CI', () => {
+    const reminder = 'The Kubernetes release after 1.38 is due in 2027-04';
+    expect(check('2027-03-31', 'true').stdout).not.toContain(reminder);
+    const { status, stdout } = check('2027-04-01', 'true');
+    expect(stdout).toContain(reminder);
+    expect(status).toBe(0);
   });
 });
