@@ -3,17 +3,22 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
+import { sharedCluster } from '../../../harness/cluster/shared.ts';
+import { isBefore, serverVersion } from '../../../harness/cluster/version.ts';
 import { chart, root } from '../../../harness/helm/helm.ts';
 import type { Finding } from '../../../src/admin/doctor/finding.ts';
+import { onlyIf } from '../../support/conditions.ts';
 import { useTools } from '../chart/fixture.ts';
 import { ChartCluster, leasehold } from '../chart/installed.ts';
 import { NEVER_EXPIRES } from './leases.ts';
 import { attempt, createLockWith, end, holderKey, put } from './lock-entries.ts';
 
 /**
- * Tests the guard after it was removed and installed again. The API server freezes its cache of Leases when the last
- * policy with Leases as parameters is removed. The tests run in order, on one API server.
+ * Tests the guard after it was removed and installed again. Before Kubernetes 1.38, the API server freezes its cache of
+ * Leases when the last policy with Leases as parameters is removed. The tests run in order, on one API server.
  */
+
+const canFreeze = isBefore(await serverVersion(await sharedCluster()), '1.38');
 
 const ALIVE = 'has not ended';
 const ACCEPTED = 'accepted';
@@ -126,7 +131,17 @@ test('doctor reports that it cannot check the cache for a user who may only read
   await expect.poll(() => doctor(kubeconfig)).toMatchObject({ level: 'info' });
 });
 
-test('doctor detects a frozen cache, and its remedies work', async () => {
+onlyIf(!canFreeze).test(
+  'from 1.38 on, the guard survives the removal of all policies',
+  async () => {
+    await site.kubectl('delete', '-f', 'deploy/guard-cache');
+    await expectToSurvive(deleteGuard, applyGuard);
+    await runRemedy();
+    await expect.poll(doctor).toMatchObject({ level: 'good' });
+  },
+);
+
+onlyIf(canFreeze).test('doctor detects a frozen cache, and its remedies work', async () => {
   const dead = await newHolder();
   await expect.poll(dead.remove).toContain(ALIVE);
   await site.kubectl('delete', '-f', 'deploy/guard-cache');
