@@ -66,6 +66,7 @@ function differenceOf({ name }: Case, version: string): Difference | undefined {
     (difference) =>
       difference.cases.includes(name) &&
       (difference.before === undefined || isBefore(version, difference.before)) &&
+      (difference.since === undefined || !isBefore(version, difference.since)) &&
       !version.startsWith(`${String(difference.except)}.`) &&
       (difference.storage === undefined || difference.storage === storage),
   );

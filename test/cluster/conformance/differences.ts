@@ -1,6 +1,8 @@
 export interface Difference {
   /** The difference applies to all tested Kubernetes versions older than this version. Undefined means all versions. */
   readonly before?: string;
+  /** The difference applies to this Kubernetes version and all newer ones. Undefined means all versions. */
+  readonly since?: string;
   /** A minor version that is older than `before`, but does not have the difference. */
   readonly except?: string;
   /** The difference applies only to this storage backend, such as `etcd-3.5`. Undefined means all backends. */
@@ -24,10 +26,104 @@ const INITIAL_EVENTS = [
 ];
 
 /**
- * Cases in which other kube-apiserver versions respond differently. The embedded server emulates the newest version on
- * the newest etcd.
+ * Cases in which other kube-apiserver versions respond differently. The embedded server emulates the version that
+ * harness/cluster/go.mod pins, on the newest etcd.
  */
 export const DIFFERENCES: readonly Difference[] = [
+  // The client recognizes this response by its kind, and reads nothing else from it.
+  {
+    since: '1.38',
+    because: 'the Status of a deletion has a resourceVersion',
+    cases: [
+      'delete: removes the Lease',
+      'delete: the name can be reused immediately',
+      'delete: with the right uid and resourceVersion',
+      'delete: with preconditions on a recreated Lease',
+      'delete: dryRun',
+      'delete: options with their kind',
+      'delete: options of the group',
+      'delete: no grace period',
+      'delete: a grace period',
+      'delete: a negative grace period',
+      'delete: propagation Background',
+      'delete: options in the body and in the query',
+      'list: all pages are read at the same version',
+      'list: exactly at a version',
+      'watch: from a version',
+      'watch: replays the changes since a version',
+      'watch: without a version begins with the existing objects',
+      'watch: one name',
+      'watch: one name by the path of the object',
+      'watch: by the legacy watch path',
+      'watch: across namespaces',
+      'watch: an object that starts and stops to match a label',
+      'watch: continues from a DELETED event',
+      'watch: two concurrent watches get the same events',
+      'watch: as PartialObjectMetadata',
+      'watch: all names but one',
+      'event: delete',
+      'config map: create, update, delete',
+      'config map: watch',
+    ],
+  },
+  // The client never removes a finalizer.
+  {
+    since: '1.38',
+    because: 'the write that removes the last finalizer returns the version of the deletion',
+    cases: [
+      'delete: a finalizer keeps the Lease until it is removed',
+      'delete: a finalizer removed by PUT',
+      'watch: a finalizer makes a deletion two events',
+    ],
+  },
+  // The client recognizes a wrong uid by the field of the cause.
+  {
+    since: '1.38',
+    because: 'it omits the value of an immutable field from the error',
+    cases: [
+      'update: deletionTimestamp',
+      'update: deletionGracePeriodSeconds',
+      'merge patch: of a recreated Lease',
+      'merge patch: with another uid',
+      'JSON patch: with another uid',
+      'strategic patch: with a stale resourceVersion or another uid',
+    ],
+  },
+  // The client decides by the status and the reason, which are the same.
+  {
+    since: '1.38',
+    because: 'its error messages are worded differently',
+    cases: [
+      'create: of another kind',
+      'create: of an apiVersion that does not exist',
+      'create: of another group',
+      'create: owner without a uid',
+      'create: an empty owner reference',
+      'update: of a missing Lease with a uid',
+      'update: of a deleted Lease by its last version',
+      'update: of a recreated Lease',
+      'update: another uid',
+      'update: another uid and a stale resourceVersion',
+      'merge patch: another kind',
+      'merge patch: another apiVersion',
+      'delete: options of another kind',
+      'list: an invalid continue token',
+      'body: nested deeply',
+      'review: SelfSubjectAccessReview without attributes',
+    ],
+  },
+  // The only resourceVersion that the client sends with a GET is 0.
+  {
+    since: '1.38',
+    because: 'it responds with 422 to a resourceVersion that it cannot parse',
+    cases: ['get: by resourceVersion'],
+  },
+  // The client takes this for a missing object. The paths of Leases exist on every server.
+  {
+    since: '1.38',
+    because: 'it responds with a Status to an unknown path',
+    cases: ['path: unknown', 'path: unknown group'],
+  },
   {
     storage: 'etcd-3.5',
     because: 'it sends no initial events, because its etcd lacks progress notifications',
