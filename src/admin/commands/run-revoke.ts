@@ -1,16 +1,17 @@
+import { runsClient, type Holder } from '../../diagnosis/holder/holder.ts';
+import { holderName } from '../../diagnosis/holder/name.ts';
 import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
-import { isPodSession, podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
+import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
-import { isSilent } from '../repair/release-by-force.ts';
 import {
   deleteRevokedSession,
   locksOf,
   revoke,
   settleLocks,
   type SettledLock,
-} from '../repair/revoke.ts';
+} from '../../session/revoke.ts';
 import {
   observationTime,
   observeSession,
@@ -19,12 +20,12 @@ import {
 } from '../../session/liveness/session-state.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
+import { isSilent, sessionHolder } from '../repair/session-holder.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 import {
   partyName,
   remainingValidityMs,
-  reservationIn,
   reservationWarning,
   seconds,
   sessionResult,
@@ -50,6 +51,7 @@ interface InspectedSession {
   /** The names of the locks that the session holds. */
   readonly holds: readonly string[];
   readonly waitsFor: readonly string[];
+  readonly holder: Holder;
   /** The Pod that holds or waits by this session. */
   readonly pod: EntryPod | undefined;
 }
@@ -64,8 +66,7 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
       return run.notFound(why, 'session', ['revoke', name]);
     }
     if (first.state === 'foreign') return rejectNonSession(run, name);
-    const mayRenew =
-      first.state === 'present' && !isPodSession(first.lease) && !reservationIn(first);
+    const mayRenew = first.state === 'present' && runsClient(sessionHolder(first));
     const found = await inspectSession(run, first, mayRenew && !flags.now);
     if (found) return confirmAndRevoke(run, found);
     run.printError(`session ${name} ended meanwhile; nothing was changed`);
@@ -93,6 +94,9 @@ async function inspectSession(
   const involved = await locksOf(run.list, { name, uid });
   const named = (how: 'holds' | 'waits'): string[] =>
     involved.filter((one) => one[how].length > 0).map(({ record }) => nameOf(record.lease));
+  const [hold] = involved.flatMap(({ record, holds }) =>
+    holds.map((entry) => ({ entry, lock: record.lease.metadata.name })),
+  );
   const isAlive = session.state === 'present' && (isObserved ? renewed : !isSilent(session));
   return {
     session,
@@ -101,6 +105,7 @@ async function inspectSession(
     isObserved,
     renewed,
     isAlive,
+    holder: sessionHolder(session, hold),
     holds: named('holds'),
     waitsFor: named('waits'),
     pod: involved.flatMap((one) => [...one.holds, ...one.waits].map(podOfEntry)).at(0),
@@ -177,7 +182,10 @@ function show(run: RepairRun, shown: InspectedSession): void {
   const { session, name, renewed, isAlive, holds, waitsFor } = shown;
   run.line(`Session ${name} in namespace ${run.namespace}`);
   run.facts([
-    ['process', session.identity === '' ? '(revoked)' : session.identity],
+    [
+      shown.holder.kind === 'reservation' ? 'owner' : 'process',
+      session.identity === '' ? '(revoked)' : session.identity,
+    ],
     ['began', session.lease.metadata.creationTimestamp ?? ''],
     ['state', renewed ? 'alive: it renewed just now' : sessionText(session, !isAlive)],
     ['holds', listed(holds, MAX_NAMES)],
@@ -187,17 +195,24 @@ function show(run: RepairRun, shown: InspectedSession): void {
 }
 
 function warning(shown: InspectedSession): string {
-  const { session, isAlive, isObserved } = shown;
+  const { session, holder } = shown;
   if (session.state === 'blank') {
     return 'The session is already revoked. This frees its remaining locks.';
   }
-  if (isPodSession(session.lease)) return podWarning(shown, session.lease.metadata.namespace ?? '');
-  const reservation = reservationIn(session);
-  if (reservation) {
-    return shown.holds.length === 0
-      ? 'The reservation of this session no longer holds its lock.'
-      : reservationWarning(reservation, session.lease.metadata.namespace ?? '');
+  const { namespace = '' } = session.lease.metadata;
+  switch (holder.kind) {
+    case 'process':
+      return processWarning(shown);
+    case 'pod':
+      return podWarning(shown, namespace);
+    case 'reservation':
+      return shown.holds.length === 0
+        ? 'The reservation of this session no longer holds its lock.'
+        : reservationWarning(holder, namespace);
   }
+}
+
+function processWarning({ session, isAlive, isObserved }: InspectedSession): string {
   if (isAlive) {
     const lives = isObserved
       ? 'the process of this session is alive. It'
@@ -255,11 +270,14 @@ async function writeEvents(
     locks.map(({ lease }) => nameOf(lease)),
     MAX_NAMES,
   );
+  const holder = sessionHolder(session);
+  const owner =
+    holder.kind === 'reservation' ? holderName(holder, 'cause') : `process ${session.identity}`;
   const written = [
     await run.note(session.lease, {
       type: 'Warning',
       reason: 'SessionRevoked',
-      message: `session ${name}${session.identity ? ` of process ${session.identity}` : ''} was revoked by leasehold revoke; locks freed: ${freed}`,
+      message: `session ${name}${session.identity ? ` of ${owner}` : ''} was revoked by leasehold revoke; locks freed: ${freed}`,
     }),
   ];
   for (const { lease, holders } of written[0] ? locks.slice(0, MAX_NAMES) : []) {

@@ -1,12 +1,15 @@
+import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
+import { holderName, reservationText } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { editText } from '../../protocol/edited-reservation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
-import { isPodSession, podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import { reservationOf, reservedByText, type Reservation } from '../../protocol/reservation.ts';
-import { isSilent } from '../repair/release-by-force.ts';
-import type { SessionState } from '../../session/liveness/session-state.ts';
+import { reservedByText } from '../../protocol/reservation.ts';
+import type { PresentSession, SessionState } from '../../session/liveness/session-state.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
-import { unreserveCommand } from '../../diagnosis/remedies.ts';
+import { isSilent, sessionHolder, stateOf } from '../repair/session-holder.ts';
 
 /** The API server's timestamps have a resolution of one second. */
 const RESOLUTION_MS = 1_000;
@@ -23,35 +26,43 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
     case 'missing':
       return 'missing: its Lease was deleted';
     case 'foreign':
+      if (session.reserved) return `a reservation, but ${editText('role-label')}`;
       return 'unknown: the Lease with this name is not a session';
     case 'blank':
       return 'revoked: all processes treat it as dead';
-    case 'present': {
-      if (isPodSession(session.lease)) return 'belongs to a Pod lock, and does not expire';
-      if (reservationIn(session)) return 'a reservation, which does not expire';
-      if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
-      const ago = seconds(session.renewedAgo);
-      if (!(silent ?? isSilent(session))) {
-        return `renewed ${ago} ago (ttl ${seconds(session.ttl)})`;
-      }
-      return `not renewed for ${ago} (ttl ${seconds(session.ttl)})`;
-    }
+    case 'present':
+      return presentText(session, silent ?? isSilent(session));
   }
 }
 
-export function reservationIn(session: SessionState | undefined): Reservation | undefined {
-  return session?.state === 'present' ? reservationOf(session.lease) : undefined;
+function presentText(session: PresentSession, isLate: boolean): string {
+  const holder = sessionHolder(session);
+  switch (holder.kind) {
+    case 'process': {
+      if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
+      const [ago, ttl] = [seconds(session.renewedAgo), seconds(session.ttl)];
+      return isLate ? `not renewed for ${ago} (ttl ${ttl})` : `renewed ${ago} ago (ttl ${ttl})`;
+    }
+    case 'pod':
+      return 'belongs to a Pod lock, and does not expire';
+    case 'reservation':
+      return reservationText(holder);
+  }
 }
 
 /** The warning of a repair command that would end a reservation. */
-export function reservationWarning(reservation: Reservation, namespace: string): string {
-  return `WARNING: this ends the reservation of ${reservedByText(reservation)}, who is not notified and may still rely on it. The usual way to end it is: ${commandText(unreserveCommand(reservation, namespace))}`;
+export function reservationWarning(holder: ReservationHolder, namespace: string): string {
+  const warning = `WARNING: this ends the reservation of ${reservedByText(holder)}, who is not notified and may still rely on it.`;
+  const [{ command }] = endReservation(holder, namespace);
+  return command?.[1] === 'unreserve'
+    ? `${warning} The usual way to end it is: ${commandText(command)}`
+    : warning;
 }
 
 export function sessionResult(session: SessionState | undefined): object | undefined {
   if (!session) return undefined;
   if (!('lease' in session)) return { state: session.state };
-  const isOverdue = session.renewedAgo !== undefined && session.renewedAgo > session.ttl;
+  const isOverdue = stateOf(session) === 'overdue';
   return {
     state: session.state === 'blank' ? 'blank' : isOverdue ? 'overdue' : 'live',
     name: session.lease.metadata.name,
@@ -71,8 +82,8 @@ type Party = Pick<Entry, 'session' | 'id'> & Partial<Pick<Entry, 'text'>>;
 
 /** The Pod or the session of a holder or waiter. */
 export function partyName({ session, text = '' }: Party): string {
-  const pod = podOfEntry({ version: FORMAT_VERSION, text });
-  return pod ? `Pod ${pod.name}` : session;
+  const entry = { session, version: FORMAT_VERSION, text };
+  return holderName(holderOfEntry(entry), 'message', podOfEntry(entry)?.namespace);
 }
 
 /**

@@ -1,10 +1,17 @@
+import {
+  holderOf,
+  holderOfSession,
+  type ReservationHolder,
+} from '../../diagnosis/holder/holder.ts';
+import { reservationText } from '../../diagnosis/holder/name.ts';
 import type { Problem } from '../../diagnosis/problem.ts';
+import { editText } from '../../protocol/edited-reservation.ts';
 import type { TermEnding } from '../../protocol/last-term.ts';
-import type { Reservation } from '../../protocol/reservation.ts';
 import type {
   ElectionView,
   EntryView,
   EventView,
+  HolderView,
   LastTermView,
   LockServerView,
   LockView,
@@ -119,20 +126,12 @@ function* lockLines(
   for (const holder of view.holders) {
     const { lockDelaySeconds: delay, releaseRequested: reason } = holder;
     const why = reason ? `: ${printable(reason)}` : '';
-    const { podLock, reservation } = holder;
-    const owner: Field[] = podLock
-      ? podHolderFields(holder, podLock, view.namespace, context.nodes.get(holder.pod ?? ''))
-      : [
-          ['Holder', printable(holder.session)],
-          ...(reservation
-            ? reservationFields(reservation, '  ')
-            : [['  Process', processText(holder, context)] as const]),
-        ];
+    const { owner, session, metadata, fence } = holderFields(holder, view.namespace, context);
     yield '';
     yield* fieldLines([
       ...owner,
       ['  Held', sinceText(holder.heldSeconds, holder.since)],
-      ['  Session', podLock ? printable(holder.session) : sessionText(holder)],
+      ['  Session', session],
       ['  Attempt', attemptText(holder)],
       [
         '  Delay',
@@ -140,9 +139,9 @@ function* lockLines(
           ? `the lock stays taken for ${durationText(delay)} after this holder dies`
           : undefined,
       ],
-      ['  Metadata', reservation ? undefined : metadataText(holder)],
+      ['  Metadata', metadata],
       ['  Release', reason === null ? undefined : `requested${why}`],
-      ['  Fence', (reservation ?? holder).fencingToken ?? 'not stored in the Lease yet'],
+      ['  Fence', fence ?? 'not stored in the Lease yet'],
       ...notesOf(holder).map((note): Field => ['  Note', note]),
     ]);
   }
@@ -183,6 +182,36 @@ function* lockLines(
   }
 }
 
+/** The fields of a holder that depend on its kind. */
+interface HolderFields {
+  readonly owner: readonly Field[];
+  readonly session: string;
+  readonly metadata?: string | undefined;
+  readonly fence: string | null;
+}
+
+function holderFields(view: HolderView, namespace: string, context: DescribeContext): HolderFields {
+  const holder = holderOf(view);
+  const title: Field = ['Holder', printable(view.session)];
+  const stored = { metadata: metadataText(view), fence: view.fencingToken };
+  switch (holder.kind) {
+    case 'process': {
+      const owner = [title, ['  Process', processText(holder, context)] as const];
+      return { owner, session: sessionText(view), ...stored };
+    }
+    case 'pod': {
+      const owner = podHolderFields(view, holder.pod, namespace, context.nodes.get(view.pod ?? ''));
+      return { owner, session: printable(view.session), ...stored };
+    }
+    case 'reservation':
+      return {
+        owner: [title, ...reservationFields(holder, '  ')],
+        session: view.sessionState === 'blank' ? sessionText(view) : reservationText(holder),
+        fence: holder.fencingToken ?? view.fencingToken,
+      };
+  }
+}
+
 /** Returns the output fields that count the holders of a semaphore, a group or a read lock. */
 function holdersFields(view: LockView): Field[] {
   const { mode, permits, holders, holding = holders.length } = view;
@@ -203,7 +232,7 @@ function holdersFields(view: LockView): Field[] {
   ];
 }
 
-function reservationFields({ owner, reason }: Reservation, indent = ''): Field[] {
+function reservationFields({ owner, reason }: ReservationHolder, indent = ''): Field[] {
   return [
     [`${indent}Owner`, printable(owner)],
     [`${indent}Reason`, formatIfSet(reason, printable)],
@@ -328,17 +357,19 @@ function* candidateLines({ candidates, leader }: ElectionView): Generator<string
 }
 
 function sessionFields(view: SessionView, context: DescribeContext): Field[] {
-  const { voidAttempts, reservation } = view;
+  const { voidAttempts } = view;
+  const holder = holderOfSession(view);
   const common: Field[] = [
     ['Session', view.lease],
     ['Namespace', view.namespace],
     ['State', coloured(view.state)],
   ];
-  if (reservation && view.state === 'live') {
+  if (holder.kind === 'reservation' && view.state !== 'blank') {
     return [
       ...common,
-      ...reservationFields(reservation),
+      ...reservationFields(holder),
       ['Reserved', agoText(view.renewedAgoSeconds, view.renewed)],
+      ['Edited', holder.edit && editText(holder.edit)],
     ];
   }
   const left = formatIfSet(view.remainingSeconds, (seconds) =>
@@ -434,7 +465,6 @@ function sessionText(entry: EntryView): string {
   const old = formatIfSet(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
   switch (sessionState) {
     case 'live':
-      if (entry.reservation) return 'a reservation, which does not expire';
       return `live: ${leftText(entry)} of its ttl left${old}${entry.silentSeconds === null ? '' : ', has missed a renewal'}`;
     case 'overdue':
       return `${coloured('overdue')}: not renewed for ${leftText(entry).replace('-', '')} beyond its ttl${old}`;

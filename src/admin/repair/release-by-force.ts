@@ -1,12 +1,13 @@
+import type { Holder } from '../../diagnosis/holder/holder.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import type { Entry } from '../../protocol/entry.ts';
-import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { CHALLENGE_ANNOTATION, microTime, type Lease } from '../../protocol/lease.ts';
+import { CHALLENGE_ANNOTATION, microTime } from '../../protocol/lease.ts';
 import type { Refused } from '../../kube/outcome.ts';
 import { guardReportsAlive } from '../../kube/principal.ts';
-import { isPodSession } from '../../protocol/pod-lock/entry.ts';
+import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
-import { silentAfter } from '../../protocol/renewal-timing.ts';
 import {
   holderIdentityOf,
   settle,
@@ -17,7 +18,6 @@ import { REQUEST_FIELD_MANAGER, REVOKER } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { asRevoked, heartbeat } from '../../protocol/session-lease.ts';
-import { reservationOf } from '../../protocol/reservation.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import {
   isKnownDead,
@@ -25,9 +25,10 @@ import {
   type PresentSession,
   type SessionState,
 } from '../../session/liveness/session-state.ts';
+import { entryHolder, isSilent, sessionHolder } from './session-holder.ts';
 
 /** One holder of a lock, as it was shown to the user. */
-export interface Holder {
+export interface FoundHolder {
   readonly record: LockRecord;
   readonly id: string;
   /** The holder's parsed annotation. Undefined if it cannot be parsed. */
@@ -64,7 +65,7 @@ export async function findHolder(
   casContext: CasContext,
   lock: string,
   attempt?: string,
-): Promise<{ record: LockRecord | undefined; holder: Holder | undefined }> {
+): Promise<{ record: LockRecord | undefined; holder: FoundHolder | undefined }> {
   const read = unlessNotFound(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return { record: undefined, holder: undefined };
   const record = parseRecord(read.body);
@@ -96,7 +97,7 @@ export function holderIds(record: LockRecord): string[] {
  */
 export async function releaseHolder(
   casContext: CasContext,
-  holder: Holder,
+  holder: FoundHolder,
 ): Promise<ForcedRelease> {
   if (await hasRevived(casContext, holder)) return { kind: 'revived' };
   const { session } = holder;
@@ -128,7 +129,7 @@ export async function releaseHolder(
         // The guard's admission policies reject this write for as long as the holder's session is alive, so do not
         // retry.
         if (isAlive && outcome.kind === 'refused' && guardReportsAlive(outcome.message)) {
-          throw aliveError(outcome, lock, session.lease);
+          throw aliveError(outcome, holder);
         }
         return outcome;
       },
@@ -137,15 +138,35 @@ export async function releaseHolder(
   });
 }
 
-/** Adds the remedy that needs no further permission: the guard lets anybody revoke a session that has expired. */
-function aliveError(denial: Refused, lock: string, session: Lease): LeaseholdError {
+/** Adds the remedy that does not need the verb `steal`. */
+function aliveError(denial: Refused, found: FoundHolder): LeaseholdError {
+  const { name: lock, namespace = '' } = found.record.lease.metadata;
   const error = errorOf(denial, `release lock ${lock}`);
-  if (isPodSession(session)) return error;
-  const { name, namespace = '' } = session.metadata;
-  return new LeaseholdError(
-    error.code,
-    `${error.message}. Without that verb, revoke the holder's session once its TTL has passed: ${cmd`leasehold revoke ${name} -n ${namespace}`}`,
-  );
+  const withRemedy = (remedy: string): LeaseholdError =>
+    new LeaseholdError(error.code, `${error.message}. Without that verb, ${remedy}`);
+  const holder = classify(found);
+  switch (holder?.kind) {
+    case undefined:
+    case 'pod':
+      return error;
+    case 'process':
+      // The guard lets anybody revoke a session that has expired.
+      return withRemedy(
+        `revoke the holder's session once its TTL has passed: ${cmd`leasehold revoke ${holder.session} -n ${namespace}`}`,
+      );
+    case 'reservation': {
+      const [{ command }] = endReservation(holder, namespace);
+      if (command?.[1] !== 'unreserve') return error;
+      return withRemedy(
+        `end the reservation with the verb reserve, once ${holder.owner} has finished: ${commandText(command)}`,
+      );
+    }
+  }
+}
+
+/** Returns undefined if the holder's annotation cannot be parsed. */
+export function classify({ record, entry, session }: FoundHolder): Holder<EntryPod> | undefined {
+  return entry && entryHolder({ entry, lock: record.lease.metadata.name }, session);
 }
 
 /**
@@ -155,32 +176,46 @@ function aliveError(denial: Refused, lock: string, session: Lease): LeaseholdErr
  *
  * @returns whether the annotation was written
  */
-export async function notifyHolder({ api, clock }: CasContext, holder: Holder): Promise<boolean> {
+export async function notifyHolder(
+  { api, clock }: CasContext,
+  holder: FoundHolder,
+): Promise<boolean> {
   const { entry, session } = holder;
-  if (!entry || session?.state !== 'present' || isPodSession(session.lease)) return false;
-  if (reservationOf(session.lease)) {
-    // No process would ever end this session. If the write fails, `doctor` reports the session.
-    const revoked = asRevoked(session.lease, microTime(clock.wall()));
-    await api.replace(revoked, { fieldManager: REVOKER.repair });
-    return false;
+  if (!entry || session?.state !== 'present') return false;
+  switch (sessionHolder(session).kind) {
+    case 'process':
+      return challenge(api, session, holder.id);
+    case 'pod':
+      return false;
+    case 'reservation': {
+      // No process would ever end this session. If the write fails, `doctor` reports the session.
+      const revoked = asRevoked(session.lease, microTime(clock.wall()));
+      await api.replace(revoked, { fieldManager: REVOKER.repair });
+      return false;
+    }
   }
+}
+
+async function challenge(
+  api: CasContext['api'],
+  session: PresentSession,
+  attempt: string,
+): Promise<boolean> {
   const { name, uid = '' } = session.lease.metadata;
-  const annotations = { [CHALLENGE_ANNOTATION]: holder.id };
+  const annotations = { [CHALLENGE_ANNOTATION]: attempt };
   const limits = { fieldManager: REQUEST_FIELD_MANAGER };
   return (await api.patch(name, { metadata: { uid, annotations } }, limits)).kind === 'done';
 }
 
 /** Whether the session looked dead when it was shown to the user, but has been renewed since. */
-async function hasRevived(casContext: CasContext, { entry, session }: Holder): Promise<boolean> {
+async function hasRevived(
+  casContext: CasContext,
+  { entry, session }: FoundHolder,
+): Promise<boolean> {
   if (!entry || session?.state !== 'present' || !isSilent(session)) return false;
   const now = await readSession(casContext, entry.session, entry.sessionUid);
   if (now.state !== 'present') return false;
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
-}
-
-/** Whether the session has missed a renewal. */
-export function isSilent({ lease, ttl, renewedAgo }: PresentSession): boolean {
-  return renewedAgo !== undefined && renewedAgo > silentAfter(lease, ttl);
 }
 
 /**

@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import { isatty } from 'node:tty';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
@@ -7,20 +6,21 @@ import { isLeaseholdError } from '../../util/errors.ts';
 import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import { formatMetadata } from '../../protocol/metadata.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import type { Held, Leasehold, LeaseholdEvent, Metadata } from '../../index.ts';
+import type { Held, Leasehold, Metadata } from '../../index.ts';
 import {
   addConnectionOptions,
   open,
-  warningPrinter,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/command-guard.ts';
 import { exitCodeOfError, reasonOf } from '../../cli-runtime/exit-code-of.ts';
+import { permitsFailure } from '../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
-import { permitsOf } from './permits-option.ts';
+import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
+import { WaitMessages } from './wait-messages.ts';
 
 interface ExecFlags extends ConnectionFlags, SignalFlags {
   readonly timeout?: string;
@@ -42,6 +42,7 @@ Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
 came (exceptions: docs/reference/locks.md#order).
 A name can be any text of up to 1,024 characters.
+If the variable CI is neither empty nor 'false', it says for whom it waits.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
@@ -64,10 +65,8 @@ When the lock is lost
   of the TTL, before anybody else can hold the lock. A watchdog process sends
   these signals, even if leasehold itself is killed, stopped or stalled.
   It cannot reach processes that left the session (setsid) or run as another
-  user (sudo). On macOS it reaches only the command's process group. On Windows
-  it cannot work, so leasehold exec refuses to start: use WSL.
-  If the whole machine or container freezes past these times, the command gets
-  only SIGKILL, after it wakes up. Until then it can overlap the next holder.
+  user (sudo). docs/reference/processes.md#limits lists all such limits. On
+  Windows it cannot work, so leasehold exec refuses to start: use WSL.
   With the default TTL, an API server that stalls for 12 s ends the command. Use
   '--ttl 5m' for work that must not be interrupted, such as a migration.
 
@@ -97,6 +96,7 @@ Examples
 `;
 
 const EXIT_CODES = exitCodesHelp([
+  PERMITS_EXIT_CODE,
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
   ['79', 'the lock was lost, so the command was ended'],
@@ -156,16 +156,12 @@ async function execute(
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
   lockDelaySeconds(flags.lockDelay, '--lock-delay');
-  const warn = warningPrinter();
-  const onEvent = (event: LeaseholdEvent): void => {
-    warn(event);
-    if (event.type === 'waiting') printMessage(`lock ${name} is taken: waiting for it`);
-  };
+  const messages = new WaitMessages(name, flags);
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
   const guard = new CommandGuard(marginMs, policy);
   try {
-    const options = { ttl: flags.ttl, ...(isatty(2) && !flags.verbose ? { onEvent } : {}) };
+    const options = { ttl: flags.ttl, ...messages.connectOptions };
     const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
     signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
     try {
@@ -174,13 +170,16 @@ async function execute(
         await rejectInternalLockIn(flags, name);
       }
       const metadata = withProgram(command, flags.metadata);
-      const held = await acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
+      const acquiring = acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
+      const held = await (flags.try ? acquiring : messages.during(leasehold, acquiring));
       if (held) return await runHolding(held, command, guard, signals);
-      printMessage(`lock ${name} is taken`);
+      messages.printTaken(leasehold);
       return EXIT.taken;
     } catch (error) {
       // Report a timeout at once. `close()` may now wait for a dead holder, and a signal only ends that wait.
       if (isLeaseholdError(error, 'TIMEOUT')) return exitCodeOfError(error);
+      if (isLeaseholdError(error, 'PERMITS_DISAGREE'))
+        throw permitsFailure(error, name, flags.permits, leasehold);
       throw error;
     } finally {
       await leasehold.close();

@@ -1,21 +1,28 @@
+import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
+import { editClause, holderName } from '../../diagnosis/holder/name.ts';
+import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { limitOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
-import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
-import { reservedByText, type Reservation } from '../../protocol/reservation.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
 import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
 
-/** Describes who holds the lock and for how long, from cached state only. */
-export function heldBy(target: LockTarget): string | undefined {
+/**
+ * Describes who holds the lock and for how long, from cached state only.
+ *
+ * @param isWaiting - whether the caller keeps waiting, and so takes over from a dead holder
+ */
+export function heldBy(target: LockTarget, isWaiting = false): string | undefined {
   const record = recordIn(target.view.state()?.lease);
   if (record?.isTerminating) return terminatingText(record.lease);
-  return record && (describeTooFewPermits(record, target) ?? describeHolders(record, target));
+  return (
+    record && (describeTooFewPermits(record, target) ?? describeHolders(record, target, isWaiting))
+  );
 }
 
 /** Explains a wait for which {@link heldBy} knows no holder. */
@@ -26,7 +33,7 @@ export function describeUnheld({ view }: LockTarget): string {
 }
 
 /** Describes a first waiter that no release can satisfy, and that blocks all others. */
-function describeTooFewPermits(
+export function describeTooFewPermits(
   { queue: [next], resized }: LockRecord,
   { context, name }: LockTarget,
 ): string | undefined {
@@ -36,7 +43,7 @@ function describeTooFewPermits(
   if (next.weight <= limit) return undefined;
   const who = context.sessions.ownerOf(next)
     ? 'a call of this process'
-    : (podName(next) ?? next.session);
+    : holderName(holderOfEntry(next), 'message');
   const [wanted, where] = [String(next.weight), `-n ${context.api.namespace}`];
   return `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run: leasehold resize ${name.lease} --permits ${wanted} ${where}`;
 }
@@ -47,7 +54,8 @@ function describeTooFewPermits(
  */
 function describeHolders(
   { holders, queue, resized }: LockRecord,
-  { context, view }: LockTarget,
+  { context, name, view }: LockTarget,
+  isWaiting = false,
 ): string | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
@@ -56,35 +64,41 @@ function describeHolders(
   const shown = silent ?? oldestOf(holders);
   if (!shown)
     return isLockPaused(resized) ? 'paused until somebody runs leasehold resume' : undefined;
-  const who = sessions.ownerOf(shown) ? THIS_PROCESS : (podName(shown) ?? shown.session);
+  const holder = deaths.holderOf(shown, name.lease);
+  const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
   const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
-  const reservation = deaths.reservationOf(shown);
-  if (reservation) {
-    const remedy = reservationRemedy(reservation, context.api.namespace);
-    return `held by a reservation of ${reservedByText(reservation)}${span}${more}; ${remedy}`;
+  switch (holder.kind) {
+    case 'reservation':
+      return heldByReservation(holder, context.api.namespace, span, more);
+    case 'process':
+    case 'pod': {
+      if (!silent) return `held by ${who}${span}${more}`;
+      const takeover = isWaiting
+        ? `unless it renews, it loses the lock in ${String(Math.ceil(deaths.freeInMs(silent) / 1_000))} s`
+        : `taking over needs a wait of more than ${spanText(silent.ttl * 1_000 + lockDelayOf(silent))}`;
+      return `held by ${who}, which seems dead,${span}${more}; ${takeover}`;
+    }
   }
-  if (!silent) return `held by ${who}${span}${more}`;
-  const needed = spanText(silent.ttl * 1_000 + lockDelayOf(silent));
-  return `held by ${who}, which seems dead,${span}${more}; taking over needs a wait of more than ${needed}`;
 }
 
 function oldestOf(holders: readonly Entry[]): Entry | undefined {
   return holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0))[0];
 }
 
-/** Only the CLI can quote an owner's name for the shell. */
-function reservationRemedy({ lock, owner }: Reservation, namespace: string): string {
-  return /^\w[\w./@-]*$/.test(owner)
-    ? `if ${owner} has finished, run: leasehold unreserve ${lock} --owner ${owner} -n ${namespace}`
-    : `for the unreserve command, see: leasehold describe ${lock} -n ${namespace}`;
-}
-
-/** Names the Pod that holds or waits by this entry. Returns undefined if the entry belongs to a process. */
-export function podName(entry: Entry): string | undefined {
-  const pod = podOfEntry(entry);
-  return pod && `Pod ${pod.namespace}/${pod.name}`;
+export function heldByReservation(
+  holder: ReservationHolder,
+  namespace: string,
+  span = '',
+  more = '',
+): string {
+  const [{ command = [] }] = endReservation(holder, namespace);
+  // Only the CLI can quote an owner's name for the shell.
+  const remedy = /^\w[\w./@-]*$/.test(holder.owner)
+    ? `if ${holder.owner} has finished, run: ${command.join(' ')}`
+    : `for the ${command[1] ?? ''} command, see: leasehold describe ${holder.lock ?? holder.session} -n ${namespace}`;
+  return `held by ${holderName(holder, 'message')}${span}${editClause(holder)}${more}; ${remedy}`;
 }
 
 /** A cause that neither a release nor a TTL ends, and that is therefore reported at once. */
@@ -141,8 +155,9 @@ export class LongWaitReporter {
     const { context, view } = this.#target;
     if (view.isFiltered && !view.synced) return;
     const oldest = oldestOf(record.holders);
-    const reservedBy = oldest && context.deaths.reservationOf(oldest)?.owner;
-    if (reservedBy === undefined) return;
+    const holder = oldest && context.deaths.holderOf(oldest);
+    if (holder?.kind !== 'reservation') return;
+    const reservedBy = holder.owner;
     this.#isReported = true;
     this.#reportBlock('reserved', describeHolders(record, this.#target) ?? '', { reservedBy });
   }

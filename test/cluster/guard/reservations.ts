@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { find } from '../../../harness/helm/manifests.ts';
-import { Program, type Finished } from '../../../harness/process/program.ts';
+import { eventually, Program, type Finished } from '../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { CHALLENGE_ANNOTATION, RESERVATION_LABEL } from '../../../src/protocol/lease.ts';
@@ -15,6 +15,9 @@ import { guarded, other } from './pods.ts';
 type User = Pick<Pod, 'kubeconfig'>;
 
 const ROLE = 'leasehold-guard-reserve';
+
+const roleRules = () =>
+  find(manifestsOf('deploy/guard/rbac.yaml'), 'ClusterRole', ROLE).rules ?? [];
 
 function start({ kubeconfig }: User, ...words: readonly string[]): Program {
   return Program.start(['-n', guarded.namespace, ...words], { KUBECONFIG: kubeconfig });
@@ -41,7 +44,7 @@ export function reservations(): void {
 
     beforeAll(async () => {
       const { cluster, namespace } = guarded;
-      const { rules = [] } = find(manifestsOf('deploy/guard/rbac.yaml'), 'ClusterRole', ROLE);
+      const rules = roleRules();
       step = await guarded.pod('step', 'ci');
       await cluster.grant(namespace, { kind: 'ServiceAccount', name: 'ci', namespace }, rules);
       await cluster.grant(namespace, { kind: 'User', name: 'ann' }, [
@@ -72,6 +75,26 @@ export function reservations(): void {
       ]);
     });
 
+    test.each([
+      ['an owner of 244 characters', 'o'.repeat(244), ''],
+      ['a long owner with a reason', 'o'.repeat(150), 'r'.repeat(82)],
+    ])('%s can wait for a lock, as a user with a long name', async (_, owner, reason) => {
+      const [lock, name] = [uniqueName(), uniqueName().padEnd(130, 'u')];
+      const rules = [...applicationRules(), ...roleRules()];
+      await guarded.cluster.grant(guarded.namespace, { kind: 'User', name }, rules);
+      const user = { kubeconfig: guarded.cluster.kubeconfigPath };
+      // The entry of a semaphore is longer than that of a lock.
+      const options = ['--permits', '1', '--ttl', LONG_TTL];
+      await start(step, 'reserve', lock, '--owner', 'ci', ...options).finished;
+      const flags = [lock, '--owner', owner, '--as', name];
+      const waiter = start(user, 'reserve', ...flags, '--reason', reason, ...options);
+      await waiter.printedToStderr(/is taken: waiting for it/);
+      await unreserve(step, lock);
+      expect(await waiter.finished).toMatchObject({ code: 0 });
+      const { errors } = await start(user, 'unreserve', ...flags).finished;
+      expect(errors).toContain(`${owner} has released lock`);
+    });
+
     test('without the role, both commands fail at once and name it', async () => {
       const lock = uniqueName();
       await reserve(step, lock);
@@ -84,6 +107,20 @@ export function reservations(): void {
       // Older waiters challenge every holder.
       const challenge = { metadata: { annotations: { [CHALLENGE_ANNOTATION]: '0a-1' } } };
       accepted(await other.merge(`${session}?fieldManager=leasehold-ask`, challenge));
+    });
+
+    test('a rejected release --force advises unreserve, which frees the lock', async () => {
+      const lock = uniqueName();
+      await reserve(step, lock);
+      // The guard has another rule for a lock that is only seconds old.
+      const forced = await eventually('the advice', async () => {
+        const { errors } = await start(person, 'release', lock, '--force', '--yes').finished;
+        return errors.includes('Without that verb, end the reservation') ? errors : undefined;
+      });
+      const words = /leasehold (unreserve .*)$/m.exec(forced)?.[1]?.split(' ') ?? [];
+      const advised = await Program.start(words, { KUBECONFIG: person.kubeconfig }).finished;
+      expect(advised, advised.errors).toMatchObject({ code: 0 });
+      expect(await guarded.read(lock)).toBeUndefined();
     });
 
     test('the role gives no power over a session without the label', async () => {

@@ -1,10 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import { reserve } from '../../../src/admin/reservations/reserve.ts';
+import { unreserve } from '../../../src/admin/reservations/unreserve.ts';
 import { ClientCore } from '../../../src/client/client-core.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { EndedReservations } from '../../../src/operator/controllers/garbage-collection/ended-reservations.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { RESERVED_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { OperatorWorld, type TestPod } from './operator-world.ts';
 
 const SWEEP_MS = 331_000;
@@ -12,6 +14,7 @@ const SWEEP_MS = 331_000;
 let world: OperatorWorld;
 /** Has reserved the lock `prod` under its own name. */
 let step: TestPod;
+let token: string;
 
 beforeEach(async () => {
   world = new OperatorWorld();
@@ -21,8 +24,22 @@ beforeEach(async () => {
   const settings = { namespace: 'default', identity, ttl: 15 };
   const client = new ClientCore(step.requests, deps, settings, () => undefined);
   const request = { name: leaseName('prod'), owner: 'step', reason: 'release 7' };
-  await world.time.settled(reserve(client.context, request));
+  const result = await world.time.settled(reserve(client.context, request));
+  token = 'reservation' in result ? result.reservation.fencingToken : '';
   await world.time.settled(client.close());
+});
+
+it('shows a reservation and its token in status(), beside a waiting process', async () => {
+  const lock = (await world.pod('waiter')).leasehold.lock('prod');
+  void lock.acquire();
+  await world.time.advance(SWEEP_MS);
+  const { holders, queue } = await world.time.settled(lock.status());
+  expect(holders).toMatchObject([
+    { fence: token, reservation: { owner: 'step', reason: 'release 7' } },
+  ]);
+  // `null` would mean that the holder has ended.
+  expect(holders[0]?.remainingSeconds).toBeGreaterThan(0);
+  expect(queue.map((entry) => 'reservation' in entry)).toEqual([false]);
 });
 
 it('keeps a reservation whose Pod is deleted, and reports nothing while nobody waits', async () => {
@@ -56,6 +73,34 @@ it('deletes an endless session without an entry only after it was revoked', asyn
   await world.time.advance(3 * SWEEP_MS);
   expect(world.leases('session')).toHaveLength(1);
   await world.patchLease(world.sessionOf('step').name, { spec: { holderIdentity: '' } });
+  await world.time.advance(2 * SWEEP_MS);
+  expect(world.leases('session')).toEqual([]);
+});
+
+it.each([true, false])(
+  'frees the lock of a deleted session; the operator has seen that session: %s',
+  async (hasSeen) => {
+    const operator = world.operator();
+    if (hasSeen) {
+      operator.lead();
+      await world.time.advance(SWEEP_MS);
+    }
+    await world.deleteLease(world.sessionOf('step').name);
+    if (!hasSeen) operator.lead();
+    await world.time.advance(10_000);
+    expect(world.leases('lock')).toHaveLength(1);
+    await world.time.advance(2 * SWEEP_MS);
+    expect(world.leases('lock')).toEqual([]);
+  },
+);
+
+it('deletes a revoked session whose annotation was removed', async () => {
+  world.leader();
+  const { name } = world.sessionOf('step');
+  await world.patchLease(name, { metadata: { annotations: { [RESERVED_ANNOTATION]: null } } });
+  await world.time.advance(SWEEP_MS);
+  const context = { api: leaseApi(step.requests, 'default', 1_000), clock: step.host };
+  await world.time.settled(unreserve(context, 'prod', 'step'));
   await world.time.advance(2 * SWEEP_MS);
   expect(world.leases('session')).toEqual([]);
 });
