@@ -66,7 +66,7 @@ export const DIFFERENCES: readonly Difference[] = [
       'config map: watch',
     ],
   },
-  // The client never removes a finalizer.
+  // Only the operator removes a finalizer, and it ignores the version in the response.
   {
     since: '1.38',
     because: 'the write that removes the last finalizer returns the version of the deletion',
@@ -118,7 +118,7 @@ export const DIFFERENCES: readonly Difference[] = [
     because: 'it responds with 422 to a resourceVersion that it cannot parse',
     cases: ['get: by resourceVersion'],
   },
-  // The client takes this for a missing object. The paths of Leases exist on every server.
+  // The client takes this for a missing object. With a wrong path in the server's URL, `connect` fails first.
   {
     since: '1.38',
     because: 'it responds with a Status to an unknown path',
