@@ -11,6 +11,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'an uncontended lock, compared with a bare CREATE and DELETE',
     () => import('./overhead/cycle.ts'),
   ],
+  loop: [
+    'short work under an uncontended lock, with and without writes of other objects, which slow it down from Kubernetes 1.38 on',
+    () => import('./overhead/loop.ts'),
+  ],
   handoff: [
     'a handover between two processes, compared with a bare PUT',
     () => import('./overhead/handoff.ts'),

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { connect } from '../../src/index.ts';
 import { BareClient, lockLease } from '../support/bare-client.ts';
@@ -12,12 +13,14 @@ const body = JSON.stringify(lockLease('bare'));
 
 /** The implementations to compare. Each function acquires and releases a lock once. */
 const variants = {
-  async ours(): Promise<void> {
+  async ours(workMs = 0): Promise<void> {
     const held = await lock.acquire();
+    if (workMs > 0) await sleep(workMs);
     await held.release();
   },
-  async bare(): Promise<void> {
+  async bare(workMs = 0): Promise<void> {
     await bare.send('POST', bare.collection, body);
+    if (workMs > 0) await sleep(workMs);
     await bare.send('DELETE', `${bare.collection}/bare`);
   },
   /**
@@ -33,6 +36,15 @@ const variants = {
 };
 
 export type Variant = keyof typeof variants;
+
+export interface Loop {
+  readonly variant: 'ours' | 'bare';
+  readonly turns: number;
+  /** How long each turn holds the lock. */
+  readonly workMs: number;
+  /** The pause after each turn, which is not measured. */
+  readonly pauseMs: number;
+}
 
 const names = Object.keys(variants) as Variant[];
 
@@ -62,6 +74,17 @@ serve({
       costs[name].push((user + system) / 1_000 / count);
     }
     return costs;
+  },
+  /** Returns the duration of each turn in milliseconds. */
+  async loop({ variant, turns, workMs, pauseMs }: Loop) {
+    const times: number[] = [];
+    for (let turn = 0; turn < turns; turn += 1) {
+      const start = monotonic();
+      await variants[variant](workMs);
+      times.push(monotonic() - start);
+      if (pauseMs > 0) await sleep(pauseMs);
+    }
+    return times;
   },
   async stop() {
     await leasehold.close();
