@@ -24,7 +24,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./contended/measure.ts'),
   ],
   crowd: [
-    'hundreds of new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; --guard adds the guard, and --ttl=60 sets the TTL in seconds',
+    'hundreds of new clients that take one lock at once, compared with retries of a CREATE; further arguments select scenarios such as lock:200 or readers:60; --connected repeats bursts of connected clients, --guard adds the guard, and --ttl=60 sets the TTL in seconds',
     () => import('./crowd/measure.ts'),
   ],
   costs: ['the CPU time of requests and events (needs Linux)', () => import('./crowd/costs.ts')],
@@ -78,6 +78,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./cli/dashboard.ts'),
   ],
   operator: ['`leasehold operator` with 10,000 locks', () => import('./operator/measure.ts')],
+  'limit-writes': [
+    "the CPU time that the policy for the operator's Leases adds to the heartbeats of nodes (needs Linux)",
+    () => import('./operator/limit-writes.ts'),
+  ],
   'large-cluster': [
     'the operator with 3,000 and 30,000 Pods, and the admission policies; further arguments set the numbers of Pods',
     () => import('./large-cluster/measure.ts'),
