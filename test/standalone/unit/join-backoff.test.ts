@@ -146,75 +146,9 @@ describe('a newcomer', () => {
   });
 });
 
-describe.each(['shared', 'permit'] as const)('a %s waiter for whom the lock has room', (mode) => {
-  function withRoom(): Newcomer {
-    const waiter = new Newcomer({ mode });
-    waiter.backoff.advance(0, true);
-    return waiter;
-  }
-
-  /** Returns a waiter that has backed off twice, and whose poll has now taken `pollMs`. */
-  function atCheck(pollMs: number, conflictMs = 100): JoinBackoff {
-    const waiter = withRoom();
-    waiter.conflicts(2, conflictMs);
-    waiter.now += waiter.backoff.delayMs;
-    waiter.backoff.onResponse(pollMs);
-    return waiter.backoff;
-  }
-
-  function delayAfter(backoff: JoinBackoff, write: 'enter' | 'join'): number {
-    backoff.onConflict(write);
-    return backoff.delayMs;
-  }
-
-  it('starts its backoff at one round trip', () => {
-    expect(withRoom().conflicts(3, 400)).toEqual([400, 600, 900]);
-  });
-
-  it('backs off for three round trips once the lock is full', () => {
-    const waiter = withRoom();
-    waiter.backoff.advance(0, false);
-    expect(waiter.conflicts(1, 100)).toEqual([300]);
-  });
-
-  it('backs off for three round trips after one slow response, even if the next one is faster', () => {
-    const waiter = withRoom();
-    waiter.backoff.onCreateConflict(401);
-    expect(waiter.conflicts(1, 100)).toEqual([300]);
-  });
-
-  it('retries at once after two conflicts that a release may have caused, but not after a third', () => {
-    const backoff = atCheck(10);
-    expect([1, 2, 3].map(() => delayAfter(backoff, 'enter'))).toEqual([0, 0, 225]);
-  });
-
-  it('backs off if its mark has moved', () => {
-    expect(delayAfter(atCheck(10), 'join')).toBe(225);
-  });
-
-  it('backs off after any conflict if the last response was not quick, or an earlier one was slow', () => {
-    expect(delayAfter(atCheck(100), 'enter')).toBe(225);
-    expect(delayAfter(atCheck(10, 401), 'enter')).toBe(2_000);
-  });
-
-  it('backs off again if it loses the race for a free lock', () => {
-    const backoff = atCheck(10);
-    backoff.onCreateConflict(10);
-    expect(backoff.delayMs).toBe(225);
-  });
-});
-
 describe('a waiter in a crowd', () => {
   it('lengthens its delay with each conflict, up to two seconds', () => {
     expect(new Newcomer().conflicts(5, 200)).toEqual([600, 900, 1_350, 2_000, 2_000]);
-  });
-
-  it('that writes backs off after any conflict, even if the lock was free', () => {
-    const waiter = inCrowd();
-    waiter.now += waiter.backoff.delayMs;
-    waiter.backoff.advance(0, true);
-    waiter.backoff.onConflict('enter');
-    expect(waiter.backoff.delayMs).toBe(45);
   });
 
   it('never checks again at once', () => {

@@ -17,8 +17,7 @@ describe('a crowd', () => {
       await world.time.settled(
         Promise.all(world.spawn(60).map((one) => world.turn(one, SPECS[kind]))),
       );
-      // Readers have a short backoff, which gets a small crowd through sooner at the cost of more tries.
-      expect(world.tries / 60).toBeLessThan(kind === 'readers' ? 14 : 8);
+      expect(world.tries / 60).toBeLessThan(8);
     },
   );
 

@@ -40,11 +40,6 @@ export class ResponseTimes {
     return this.#peakMs > OVERLOAD_MS;
   }
 
-  /** Whether any response has been as slow as in an overload. Unlike `isOverloaded`, it stays true during the wait. */
-  get hasBeenSlow(): boolean {
-    return this.#slowestMs > OVERLOAD_MS;
-  }
-
   record(roundTripMs: number): void {
     this.#peakMs = Math.max(this.#peakMs, Math.min(roundTripMs, this.#slowestMs));
     this.#slowestMs = Math.max(this.#slowestMs, roundTripMs);

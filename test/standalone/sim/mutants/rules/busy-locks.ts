@@ -185,22 +185,6 @@ export const busyLocks: Rules = {
     replace: '',
     shownBy: { test: 'test/standalone/unit/join-backoff.test.ts' },
   },
-  'short-backoff-in-overload': {
-    rule: 'One response of over 400 ms ends the short backoff for that wait',
-    without: 'A hundred readers keep the API server overloaded.',
-    file: 'src/primitives/lock/join/join-backoff.ts',
-    find: '!this.#responses.hasBeenSlow',
-    replace: '!this.#responses.isOverloaded',
-    shownBy: { test: 'test/standalone/unit/join-backoff.test.ts' },
-  },
-  'enter-conflicts-never-back-off': {
-    rule: 'two such conflicts in a row cause no delay',
-    without: 'Without marks, a crowd retries in a busy loop.',
-    file: 'src/primitives/lock/join/join-backoff.ts',
-    find: ' && this.#enterConflicts <= MAX_ENTER_CONFLICTS',
-    replace: '',
-    shownBy: { test: 'test/standalone/unit/join-backoff.test.ts' },
-  },
   'retries-on-stale-record': {
     rule: 'Each retry needs a newer record',
     without: 'Behind a lagging watch, each retry fails.',
