@@ -22,7 +22,7 @@ job nightly chaos chaos chaos-replicated restore
 job weekly soak soak
 job nightly sim-full sim-full
 job nightly sim-faults sim-availability sim-outages sim-recoveries sim-deaths sim-finalizers sim-reservations sim-failovers survival
-job nightly sim-queues sim-busy sim-full-queue sim-crowd sim-extending sim-stalled properties
+job nightly sim-queues sim-busy sim-full-queue sim-crowd sim-extending sim-stalled sim-cache-stalls properties
 job weekly compare-full compare-full
 job weekly e2e-features e2e-full:features
 job weekly e2e-node-failures e2e-full:node-failures
@@ -30,6 +30,7 @@ job weekly e2e-release e2e-full:release
 job weekly argo-cd argo-cd
 job weekly pipelines pipelines signals
 job weekly kubernetes-1.30 kubernetes-1.30 e2e-1.30
+job weekly kubernetes-1.38 kubernetes-1.38
 job weekly older-releases older-releases e2e-first-release
 job weekly explore-full explore-full
 job weekly sweep-1 sweep:1
