@@ -175,7 +175,7 @@ describe('after its reservation was given a TTL, the owner', () => {
     expect(again.kind).toBe('created');
   });
 
-  it('is told once why it waits, and reserves the lock when the TTL has passed', async () => {
+  it('reports once why it waits, and reserves the lock when the TTL has passed', async () => {
     shorten(120);
     const { process, result } = reserve();
     expect((await world.time.settled(result, 3 * MINUTE)).kind).toBe('created');
