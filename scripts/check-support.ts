@@ -6,7 +6,7 @@
  * Run `node scripts/check-support.ts [DATE]`. DATE, such as 2028-01-31, replaces the current date.
  */
 import { readFileSync } from 'node:fs';
-import { allPairs, minorOf } from '../test/cluster/versions/pairs.ts';
+import { allPairs, minorOf } from '../harness/cluster/version-pairs.ts';
 
 interface Use {
   readonly file: string;
@@ -43,7 +43,7 @@ const USES: readonly Use[] = [
 
 /** Kubernetes has three minor releases a year. */
 const KUBERNETES_CYCLE_MONTHS = 4;
-const PAIRS_FILE = 'test/cluster/versions/pairs.ts';
+const PAIRS_FILE = 'harness/cluster/version-pairs.ts';
 
 interface Release {
   /** The month of the release, such as `2026-12`. Only the newest tested Kubernetes needs it. */

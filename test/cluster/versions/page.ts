@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
-import type { Pair } from './pairs.ts';
+import type { Pair } from '../../../harness/cluster/version-pairs.ts';
 import type { Results } from './results.ts';
 import { SUITES } from './suites.ts';
 

@@ -10,7 +10,7 @@ import {
 } from '../../../harness/cluster/binaries.ts';
 import { buildOnce, type GoBuild, isExecutable } from '../../../harness/cluster/go-build.ts';
 import { type GoModule, writeModule } from './module.ts';
-import { minorOf, type Pair } from './pairs.ts';
+import { minorOf, type Pair } from '../../../harness/cluster/version-pairs.ts';
 
 const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
 

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runMain } from '../../../harness/cluster/errors.ts';
 import { writePage } from './page.ts';
-import { allPairs, choosePairs, type Pair } from './pairs.ts';
+import { allPairs, choosePairs, type Pair } from '../../../harness/cluster/version-pairs.ts';
 import { findPrograms } from './programs.ts';
 import { isCurrent, readResults, writeResults } from './results.ts';
 import { isSupported, runSuite, type Suite, SUITES } from './suites.ts';

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { ClusterProcessError } from '../../../harness/cluster/errors.ts';
 import { VERSION } from '../../../src/client/version.ts';
 import { REPORTERS } from '../../support/ledger.ts';
-import type { Pair } from './pairs.ts';
+import type { Pair } from '../../../harness/cluster/version-pairs.ts';
 import { versionOf } from './programs.ts';
 import { type Result, testedCommit } from './results.ts';
 

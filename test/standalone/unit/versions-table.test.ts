@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { renderResults } from '../../cluster/versions/page.ts';
-import { allPairs } from '../../cluster/versions/pairs.ts';
+import { allPairs } from '../../../harness/cluster/version-pairs.ts';
 
 it('the table of Kubernetes versions credits a version of leasehold only with the suites that passed on it', async () => {
   const run = { commit: 'abc', leasehold: '0.4', apiServer: '1.30.3', passed: 1, failed: [] };

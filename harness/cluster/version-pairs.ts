@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { pinnedVersion } from '../../../harness/cluster/binaries.ts';
+import { pinnedVersion } from './binaries.ts';
 
 /** The Kubernetes versions to test before and after the default, which harness/cluster/go.mod pins for all other tests. */
 const OLDER_KUBERNETES = [
@@ -31,7 +31,7 @@ export interface Pair {
   readonly storage: { readonly kind: StorageKind; readonly version: string };
 }
 
-const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
+const clusterModule = import.meta.dirname;
 
 /** Returns every combination of API server and storage backend that leasehold is tested on, oldest API server first. */
 export async function allPairs(): Promise<readonly Pair[]> {
