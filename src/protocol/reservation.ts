@@ -91,7 +91,7 @@ export function byGrantOrder(a: Entry, b: Entry): number {
   return (left === right ? a.id < b.id : left < right) ? -1 : 1;
 }
 
-export function checkOwner(owner: string): void {
+export function checkOwnerName(owner: string): void {
   // After `--owner $UNSET`, the next flag would become the owner.
   if (owner.trim() === '' || owner.startsWith('-')) {
     throw invalid(

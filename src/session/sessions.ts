@@ -16,7 +16,7 @@ import type { BackoffWaiter, CanWait } from '../kube/transport/requests.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes, type Attempt } from './session.ts';
-import { SessionCreation } from './create-session-lease.ts';
+import { SessionCreation } from './session-creation.ts';
 import { SessionCleanup } from './session-cleanup.ts';
 import { withTiming } from '../protocol/renewal-timing.ts';
 

@@ -16,12 +16,15 @@ interface Registration {
 
 const registrations = new WeakMap<AbortSignal, Registration>();
 
-/** Like `addEventListener()` with `once`: the listener runs synchronously, in the async context of the abort. */
-export function addAbortListener(signal: AbortSignal | undefined, listener: Listener): void {
+/**
+ * Like `addEventListener('abort')` with `once`: the listener runs synchronously, in the async context of the abort. It
+ * never runs if the signal has already aborted.
+ */
+export function addSharedListener(signal: AbortSignal | undefined, listener: Listener): void {
   if (signal) (registrations.get(signal) ?? register(signal)).listeners.add(listener);
 }
 
-export function removeAbortListener(signal: AbortSignal | undefined, listener: Listener): void {
+export function removeSharedListener(signal: AbortSignal | undefined, listener: Listener): void {
   if (!signal) return;
   const registration = registrations.get(signal);
   if (!registration?.listeners.delete(listener) || registration.listeners.size > 0) return;
@@ -30,7 +33,7 @@ export function removeAbortListener(signal: AbortSignal | undefined, listener: L
   signal.removeEventListener('abort', registration.dispatch);
 }
 
-/** Returns all listeners of a signal, including those of {@link addAbortListener}. */
+/** Returns all listeners of a signal, including those of {@link addSharedListener}. */
 export function abortListeners(signal: AbortSignal): readonly object[] {
   const registration = registrations.get(signal);
   // Node cannot inspect the signals of jsdom.
@@ -45,7 +48,7 @@ function register(signal: AbortSignal): Registration {
   const dispatch = (): void => {
     for (const listener of [...listeners]) {
       if (!listeners.has(listener)) continue;
-      removeAbortListener(signal, listener);
+      removeSharedListener(signal, listener);
       try {
         listener();
       } catch (error) {

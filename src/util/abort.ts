@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { asError } from './errors.ts';
 import { checkArguments, failCall, isSignal, type Signature } from './arguments.ts';
-import { addAbortListener, removeAbortListener } from './abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from './abort-listeners.ts';
 
 const UNTIL_ABORTED: Signature = {
   positional: [{ expected: 'an AbortSignal', accepts: isSignal }],
@@ -20,8 +20,8 @@ export function unlessAborted<T>(
   return new Promise((resolve, reject) => {
     const onAbort = (): void => resolve(undefined);
     if (signal.aborted) onAbort();
-    addAbortListener(signal, onAbort);
-    promise.then(resolve, reject).finally(() => removeAbortListener(signal, onAbort));
+    addSharedListener(signal, onAbort);
+    promise.then(resolve, reject).finally(() => removeSharedListener(signal, onAbort));
   });
 }
 
@@ -30,8 +30,8 @@ export function rejectOnAbort<T>(promise: Promise<T>, signal: AbortSignal): Prom
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(reasonOf(signal));
     if (signal.aborted) onAbort();
-    addAbortListener(signal, onAbort);
-    promise.then(resolve, reject).finally(() => removeAbortListener(signal, onAbort));
+    addSharedListener(signal, onAbort);
+    promise.then(resolve, reject).finally(() => removeSharedListener(signal, onAbort));
   });
 }
 
@@ -53,13 +53,13 @@ export function linked(given: readonly (AbortSignal | undefined)[]): {
   const signals = given.filter((signal) => signal !== undefined);
   const controller = new AbortController();
   const unlink = (): void => {
-    for (const signal of signals) removeAbortListener(signal, abort);
+    for (const signal of signals) removeSharedListener(signal, abort);
   };
   const abort = AsyncResource.bind((): void => {
     unlink();
     controller.abort(signals.find(({ aborted }) => aborted)?.reason);
   });
-  for (const signal of signals) addAbortListener(signal, abort);
+  for (const signal of signals) addSharedListener(signal, abort);
   if (signals.some(({ aborted }) => aborted)) abort();
   return { signal: controller.signal, unlink };
 }
@@ -83,11 +83,11 @@ export function isWaitListener(listener: object): boolean {
 export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {
     const onAbort = (): void => {
-      for (const signal of signals) removeAbortListener(signal, onAbort);
+      for (const signal of signals) removeSharedListener(signal, onAbort);
       resolve();
     };
     waitListeners.add(onAbort);
-    for (const signal of signals) addAbortListener(signal, onAbort);
+    for (const signal of signals) addSharedListener(signal, onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
   });
 }

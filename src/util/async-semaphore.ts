@@ -1,5 +1,5 @@
 import type { Clock } from './clock.ts';
-import { addAbortListener, removeAbortListener } from './abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from './abort-listeners.ts';
 
 /** A FIFO semaphore within this process. */
 export class AsyncSemaphore {
@@ -27,14 +27,14 @@ export class AsyncSemaphore {
     return new Promise((resolve) => {
       const settle = (acquired: boolean): void => {
         cancelTimer();
-        removeAbortListener(signal, giveUp);
+        removeSharedListener(signal, giveUp);
         this.#waiting.delete(enter);
         resolve(acquired);
       };
       const enter = (): void => settle(true);
       const giveUp = (): void => settle(false);
       const cancelTimer = this.#clock.schedule(timeoutMs, giveUp);
-      addAbortListener(signal, giveUp);
+      addSharedListener(signal, giveUp);
       this.#waiting.add(enter);
     });
   }

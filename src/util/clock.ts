@@ -1,4 +1,4 @@
-import { addAbortListener, removeAbortListener } from './abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from './abort-listeners.ts';
 
 /** The source of time and timers. The clock is injected, so that tests can run the same code in virtual time. */
 export interface Clock {
@@ -38,10 +38,10 @@ export function pause(clock: Clock, delay: number, signal?: AbortSignal): Promis
     }
     const done = (): void => {
       cancel();
-      removeAbortListener(signal, done);
+      removeSharedListener(signal, done);
       resolve();
     };
     const cancel = clock.schedule(delay, done);
-    addAbortListener(signal, done);
+    addSharedListener(signal, done);
   });
 }

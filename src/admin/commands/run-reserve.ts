@@ -16,7 +16,7 @@ import { leaseApi, WRITE_TIMEOUT_MS } from '../../kube/lease/lease-api.ts';
 import { guardRejectsDuration, guardReportsHeld, Principal } from '../../kube/principal.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { checkReason } from '../../protocol/metadata.ts';
-import { checkOwner } from '../../protocol/reservation.ts';
+import { checkOwnerName } from '../../protocol/reservation.ts';
 import { linked, rejectOnAbort } from '../../util/abort.ts';
 import { limitOf, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
@@ -43,7 +43,7 @@ export interface ReserveFlags extends UnreserveFlags {
 export async function runReserve(lock: string, flags: ReserveFlags): Promise<number> {
   const { owner, reason, permits } = flags;
   const name = leaseName(lock);
-  checkOwner(owner);
+  checkOwnerName(owner);
   checkReason(reason ?? '');
   warnAboutNames(lock, owner);
   const ttl = ttlSeconds(flags.ttl, '--ttl');
@@ -134,7 +134,7 @@ async function report(result: ReserveResult, lock: string, flags: ReserveFlags):
 export async function runUnreserve(lock: string, flags: UnreserveFlags): Promise<number> {
   const { owner } = flags;
   const { lease } = leaseName(lock);
-  checkOwner(owner);
+  checkOwnerName(owner);
   warnAboutNames(lock, owner);
   const cluster = await openCluster(flags);
   const { transport, namespace, clock } = cluster;

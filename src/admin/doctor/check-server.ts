@@ -195,7 +195,7 @@ export async function checkNamespace({
 }
 
 /** Reports which identity and which owner Pod this process would write into its session Lease. */
-export async function checkOwner(cluster: Cluster): Promise<Finding> {
+export async function checkSessionOwner(cluster: Cluster): Promise<Finding> {
   const { access, namespace } = cluster;
   const claims = podClaims(await access.authorization(false));
   const { name, owner } = identityOf(process.env, claims, cluster, undefined);

@@ -17,7 +17,7 @@ import {
   checkConfiguration,
   checkIdentity,
   checkNamespace,
-  checkOwner,
+  checkSessionOwner,
   checkVersion,
 } from './check-server.ts';
 import { checkDeadlocks, checkStuck } from './check-stuck.ts';
@@ -50,7 +50,7 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
     run: ({ cluster, scope }) => (scope === undefined ? undefined : checkNamespace(cluster)),
     isEssential: true,
   },
-  { run: ({ cluster }) => checkOwner(cluster) },
+  { run: ({ cluster }) => checkSessionOwner(cluster) },
   { run: ({ cluster }) => checkPermissions(cluster) },
   onLeases([
     { run: async ({ leases }) => checkDeadlocks((await leases()).snapshot) },

@@ -12,7 +12,7 @@ import {
 import { isSessionRevoked } from '../../protocol/session-lease.ts';
 import { LeaseholdError, textOf } from '../../util/errors.ts';
 import { revokeIf } from '../../session/revoke.ts';
-import { readRecord, removeEntries } from './runs.ts';
+import { readRecord, settleWithout } from './runs.ts';
 
 /** Sends the conversion as a dry run, so that a policy rejects the command before its wait. */
 export async function checkAdmission(
@@ -89,7 +89,7 @@ function mayBeStored(outcome: Outcome<Lease>): boolean {
 export async function discard(context: CasContext, session: Lease, lock: string): Promise<void> {
   try {
     await revokeIf(context, session, () => true);
-    await removeEntries(context, lock, [session]);
+    await settleWithout(context, lock, [session]);
   } catch (error) {
     // Waiters remove the entry after its TTL.
     if (!(error instanceof LeaseholdError)) throw error;

@@ -42,7 +42,7 @@ export async function readRuns(
 }
 
 /** Removes the entries of sessions that can no longer be converted, and grants the lock to the next waiters. */
-export async function removeEntries(
+export async function settleWithout(
   context: CasContext,
   lock: string,
   sessions: readonly Lease[],

@@ -3,7 +3,7 @@ import type { Lease } from '../../protocol/lease.ts';
 import { wasConverted } from '../../protocol/reservation.ts';
 import { pause } from '../../util/clock.ts';
 import { deleteRevokedSession, revokeIf } from '../../session/revoke.ts';
-import { readRecord, readRuns, removeEntries } from './runs.ts';
+import { readRecord, readRuns, settleWithout } from './runs.ts';
 
 /**
  * A client that has just read the record must still find the revoked session. If that is missing, the client waits for a
@@ -39,7 +39,7 @@ export async function unreserve(
     wasReserved ||= [session, result.lease].some(wasConverted);
   }
   if (revoked.length === 0) return { kind: 'not-reserved', revoked };
-  await removeEntries(context, lock, revoked);
+  await settleWithout(context, lock, revoked);
   return { kind: wasReserved ? 'released' : 'cancelled', revoked };
 }
 

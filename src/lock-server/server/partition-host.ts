@@ -19,10 +19,10 @@ const MAX_CONCURRENT_READS = 8;
 /** Number of checks for expired clients per TTL. */
 const CHECKS_PER_TTL = 8;
 /**
- * After a takeover of a partition, a lock stays reserved for the previous owner's waiters for at most this long. Live
+ * After a takeover of a partition, a lock stays withheld for the previous owner's waiters for at most this long. Live
  * clients report their locks to the new owner within this time. A waiter that reports later may be overtaken.
  */
-const WAITER_RESERVATION_MS = 500;
+const WAITER_RECOVERY_MS = 500;
 /**
  * A client counts as inactive in a partition after this many TTLs without a lock request. The partition's Lease then
  * records exactly which locks the client has. If such a client is unreachable after a failover, it blocks only those
@@ -480,8 +480,8 @@ export class LockServerHost implements ConnectionOwner {
     const ends = [
       clock.schedule(recoverFor, () => partition.recovered()),
       clock.schedule(WATCH_DELAY_MS, watch),
-      clock.schedule(WAITER_RESERVATION_MS, () => {
-        partition.dropWaiterReservations();
+      clock.schedule(WAITER_RECOVERY_MS, () => {
+        partition.stopAwaitingWaiters();
         watch();
       }),
     ];

@@ -141,10 +141,10 @@ export class Partition {
   }
 
   /**
-   * Stops reserving locks for the previous owner's waiters. From now on, the recovery waits only for the previous
+   * Stops withholding locks for the previous owner's waiters. From now on, the recovery waits only for the previous
    * owner's holders. A waiter that reports later loses only its position in the queue.
    */
-  dropWaiterReservations(): void {
+  stopAwaitingWaiters(): void {
     this.#recovery?.forgetWaits();
     this.#advanceRecovery();
   }
@@ -231,9 +231,9 @@ export class Partition {
       reject('SERVER_LIMIT', `${limit}, which is the limit`);
       return;
     }
-    const isReserved = this.#isReserved(name);
-    if (isReserved || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
-      if (isTry && !isReserved) this.#options.send(client, ['taken', this.number, id]);
+    const isWithheld = this.#isWithheld(name);
+    if (isWithheld || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
+      if (isTry && !isWithheld) this.#options.send(client, ['taken', this.number, id]);
       else this.#sendPosition(this.#enqueue(client, request, NO_TICKET, isTry));
     } else {
       this.#grant(this.#add(client, request, isTry));
@@ -333,11 +333,11 @@ export class Partition {
   }
 
   /**
-   * Whether the lock must not be granted yet. After a takeover, a lock is reserved until its possible holders and
+   * Whether the lock must not be granted yet. After a takeover, a lock is withheld until its possible holders and
    * waiters have reported to this server.
    */
-  #isReserved(lock: string): boolean {
-    return this.isRecovering && (this.#recovery?.isReserved(hashOf(lock)) ?? true);
+  #isWithheld(lock: string): boolean {
+    return this.isRecovering && (this.#recovery?.isWithheld(hashOf(lock)) ?? true);
   }
 
   #mayClaim(client: string, lock: string): boolean {
@@ -345,13 +345,13 @@ export class Partition {
   }
 
   /**
-   * Grants the locks that are no longer reserved for the previous owner's clients. Also rejects the queued
+   * Grants the locks that are no longer withheld for the previous owner's clients. Also rejects the queued
    * `tryAcquire()` requests that still cannot get their lock. Those requests were queued only because the lock was
-   * reserved.
+   * withheld.
    */
   #grantAllQueues(): void {
     for (const lock of [...this.locks.values()]) {
-      if (lock.queue.length === 0 || this.#isReserved(lock.name)) continue;
+      if (lock.queue.length === 0 || this.#isWithheld(lock.name)) continue;
       this.#grantWaiters(lock);
       for (const entry of lock.queue.filter(({ isTry }) => isTry)) {
         this.#options.send(entry.client, ['taken', this.number, entry.id]);
@@ -444,7 +444,7 @@ export class Partition {
   /** Grants the lock to waiters in queue order, as long as they are compatible with the holders. */
   #grantWaiters(lock: LockState): void {
     const { queue, holders, name } = lock;
-    if (queue.length > 0 && !this.#isReserved(name)) {
+    if (queue.length > 0 && !this.#isWithheld(name)) {
       for (let next = queue[0]; next; next = queue[0]) {
         if (!mayHold(lock, next.mode, next.weight, next.of)) break;
         queue.shift();

@@ -22,23 +22,23 @@ export const MAX_LIST_LENGTH = 192 * 1_024;
 
 /**
  * After a takeover of a partition, tracks the previous owner's clients that have not reported their locks yet. A lock
- * that such a client held is reserved (not granted to others) until the client reports. A lock that such a client
- * waited for is reserved only briefly, so that the client can keep its queue position.
+ * that such a client held is withheld (not granted to others) until the client reports. A lock that such a client
+ * waited for is withheld only briefly, so that the client can keep its queue position.
  */
 export class RecoveryState {
   readonly #clients: Map<string, ClientLocks>;
   /** For each lock hash, how many holders and waiters of the previous owner still block new grants of that lock. */
-  readonly #reservations = new Map<number, number>();
+  readonly #counts = new Map<number, number>();
   /**
    * The number of wildcards (`*`, meaning all locks) in the list entries of clients that have not reported their locks
    * yet. An entry can have two wildcards: one for the held locks and one for the awaited locks. While this number is
    * above 0, no lock is granted.
    */
-  #wildcardReservations = 0;
+  #wildcards = 0;
 
   constructor(clients: Clients) {
     this.#clients = new Map(clients);
-    for (const clientLocks of this.#clients.values()) this.#adjustReservations(clientLocks, 1);
+    for (const clientLocks of this.#clients.values()) this.#adjustCounts(clientLocks, 1);
   }
 
   get size(): number {
@@ -53,8 +53,8 @@ export class RecoveryState {
     return this.#clients.has(client);
   }
 
-  isReserved(lock: number): boolean {
-    return this.#wildcardReservations > 0 || (this.#reservations.get(lock) ?? 0) > 0;
+  isWithheld(lock: number): boolean {
+    return this.#wildcards > 0 || (this.#counts.get(lock) ?? 0) > 0;
   }
 
   /** Whether the client may have held this lock, according to the previous owner's list. */
@@ -67,11 +67,11 @@ export class RecoveryState {
     const clientLocks = this.#clients.get(client);
     if (!clientLocks) return;
     this.#clients.delete(client);
-    this.#adjustReservations(clientLocks, -1);
+    this.#adjustCounts(clientLocks, -1);
   }
 
   /**
-   * Stops reserving locks for the previous owner's waiters. This is safe: a waiter loses only its position in the
+   * Stops withholding locks for the previous owner's waiters. This is safe: a waiter loses only its position in the
    * queue.
    */
   forgetWaits(): void {
@@ -80,17 +80,17 @@ export class RecoveryState {
       if (clientLocks.held?.size === 0) continue;
       const held = withLocks(clientLocks.held);
       this.#clients.set(client, held);
-      this.#adjustReservations(held, 1);
+      this.#adjustCounts(held, 1);
     }
   }
 
-  #adjustReservations({ held, waited }: ClientLocks, by: 1 | -1): void {
+  #adjustCounts({ held, waited }: ClientLocks, by: 1 | -1): void {
     for (const locks of [held, waited]) {
-      if (!locks) this.#wildcardReservations += by;
+      if (!locks) this.#wildcards += by;
       for (const lock of locks ?? []) {
-        const reservations = (this.#reservations.get(lock) ?? 0) + by;
-        if (reservations === 0) this.#reservations.delete(lock);
-        else this.#reservations.set(lock, reservations);
+        const count = (this.#counts.get(lock) ?? 0) + by;
+        if (count === 0) this.#counts.delete(lock);
+        else this.#counts.set(lock, count);
       }
     }
   }

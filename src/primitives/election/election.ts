@@ -19,7 +19,7 @@ import {
 import { LocalCandidate, type ElectionContext } from './local-candidate.ts';
 import { Term, type Leadership } from './term.ts';
 import { retryRejections } from '../../kube/lease/retry-rejections.ts';
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
 /**
  * Leader election on a plain Lease, in the format of client-go. Candidates in Go, Java, Python and .NET can take part.
@@ -214,7 +214,7 @@ export class Election {
         throw error;
       }
       const stop = (): void => void term.retire();
-      addAbortListener(signal, stop);
+      addSharedListener(signal, stop);
       if (isAborted(signal)) stop();
       const isEarlyReturn = detectEarlyReturn(term.signal);
       try {
@@ -225,7 +225,7 @@ export class Election {
           return;
         }
       } finally {
-        removeAbortListener(signal, stop);
+        removeSharedListener(signal, stop);
         await term.resign();
         term.lease.workHasEnded = true;
       }

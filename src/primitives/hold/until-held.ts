@@ -4,7 +4,7 @@ import { limitOf, secondsHintSuffix } from '../../util/duration.ts';
 import { asError, invalid, isError, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { soon } from '../../util/soon.ts';
 import { registerWait } from '../../callbacks/task-tracker.ts';
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 import {
   currentCaller,
   type Caller,
@@ -133,8 +133,8 @@ class PendingCall {
       if (isTimeout && !this.#recentError) this.#backend.onTimeout?.();
       this.#giveUp(aborted(this.#request.what, signal));
     };
-    addAbortListener(signal, onAbort);
-    this.#stopListening = () => removeAbortListener(signal, onAbort);
+    addSharedListener(signal, onAbort);
+    this.#stopListening = () => removeSharedListener(signal, onAbort);
   }
 
   /** Tries once in place of a wait. An outage ends the try as it would end that wait: with `TIMEOUT`. */

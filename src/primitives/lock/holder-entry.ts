@@ -1,4 +1,4 @@
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 import { inBackground } from '../../util/clock.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Mode } from '../../protocol/mode.ts';
@@ -87,7 +87,7 @@ export class HolderEntry extends ProcessHold {
     this.#metadata = new MetadataPublisher(target, grant.attempt);
     this.#unsubscribe = target.view.subscribe(this.#checkRecord);
     const lost = grant.attempt.session.signal;
-    addAbortListener(lost, this.#sessionLost);
+    addSharedListener(lost, this.#sessionLost);
     grant.attempt.onChallenge = () => void this.#reread();
     grant.attempt.onReleaseRequested = (reason, postpone) => {
       if (!this.isReleaseRequested) this.#postponeRelease = postpone;
@@ -355,7 +355,7 @@ export class HolderEntry extends ProcessHold {
     this.#metadata.stop();
     this.#unsubscribe();
     const { attempt } = this.#grant;
-    removeAbortListener(attempt.session.signal, this.#sessionLost);
+    removeSharedListener(attempt.session.signal, this.#sessionLost);
     attempt.onChallenge = undefined;
     attempt.onReleaseRequested = undefined;
     if (this.#ownsWatch) this.#target.context.holdWatches.left += 1;

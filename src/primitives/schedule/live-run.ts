@@ -1,4 +1,4 @@
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
@@ -128,7 +128,7 @@ export class LiveRun implements ScheduledRun {
       this.#clock.schedule(Math.max(0, left + GRACE_MS), outOfTime.resolve),
     ];
     const signals = [stop, session.signal];
-    for (const signal of signals) addAbortListener(signal, check);
+    for (const signal of signals) addSharedListener(signal, check);
     try {
       check();
       // The run may have timed out or been stopped before the work could start.
@@ -149,7 +149,7 @@ export class LiveRun implements ScheduledRun {
       this.#isOver = true;
       this.#scope.seal();
       for (const cancel of cancels) cancel();
-      for (const signal of signals) removeAbortListener(signal, check);
+      for (const signal of signals) removeSharedListener(signal, check);
     }
   }
 

@@ -1,4 +1,4 @@
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 import { linked, reasonOf } from '../../util/abort.ts';
 import { formatEntry } from '../../protocol/entry.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
@@ -77,7 +77,7 @@ export class Arrival {
     try {
       const joined = await this.#join(session, id);
       if (joined) {
-        addAbortListener(session.signal, onLost);
+        addSharedListener(session.signal, onLost);
         if (session.signal.aborted) onLost();
         await this.#pass(session, id, joined);
       }
@@ -89,7 +89,7 @@ export class Arrival {
       else attempt.gone();
       throw error;
     } finally {
-      removeAbortListener(session.signal, onLost);
+      removeSharedListener(session.signal, onLost);
     }
   }
 
@@ -122,7 +122,7 @@ export class Arrival {
       const outdated = new AbortController();
       const outdate = (): void =>
         outdated.abort(new Error('this wait at the barrier is no longer valid'));
-      addAbortListener(session.signal, outdate);
+      addSharedListener(session.signal, outdate);
       if (session.signal.aborted) outdate();
       // Repeat the liveness check after a TTL, because an old result does not prove that a party is still alive.
       const cancel = living.size > 0 ? clock.schedule(session.ttl * 1_000, outdate) : undefined;
@@ -147,7 +147,7 @@ export class Arrival {
         living = new Set();
       } finally {
         cancel?.();
-        removeAbortListener(session.signal, outdate);
+        removeSharedListener(session.signal, outdate);
         over.unlink();
       }
     }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import { secondsHintSuffix, limitOf, type Duration } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { addAbortListener, removeAbortListener } from '../../util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
 /** How long a call waits. */
 export interface WaitOptions {
@@ -48,10 +48,10 @@ export class Deadline {
             const message = `the wait for ${what} took longer than ${String(limit)} ms: ${why}${secondsHintSuffix(timeout)}`;
             this.giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
           });
-    addAbortListener(signal, onAbort);
+    addSharedListener(signal, onAbort);
     this.#end = () => {
       cancel?.();
-      removeAbortListener(signal, onAbort);
+      removeSharedListener(signal, onAbort);
     };
     if (signal?.aborted) onAbort();
   }

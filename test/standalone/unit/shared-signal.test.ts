@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { addAbortListener, removeAbortListener } from '../../../src/util/abort-listeners.ts';
+import { addSharedListener, removeSharedListener } from '../../../src/util/abort-listeners.ts';
 import { linked } from '../../../src/util/abort.ts';
 import { outcomeOf } from '../virtual/world/helpers.ts';
 
@@ -62,12 +62,12 @@ test('listeners run in order, except those that an earlier one removes', () => {
   const stop = new AbortController();
   const calls: number[] = [];
   const second = (): void => void calls.push(2);
-  addAbortListener(stop.signal, () => {
+  addSharedListener(stop.signal, () => {
     calls.push(1);
-    removeAbortListener(stop.signal, second);
+    removeSharedListener(stop.signal, second);
   });
-  addAbortListener(stop.signal, second);
-  addAbortListener(stop.signal, () => calls.push(3));
+  addSharedListener(stop.signal, second);
+  addSharedListener(stop.signal, () => calls.push(3));
   stop.abort();
   expect(calls).toEqual([1, 3]);
 });
@@ -80,7 +80,7 @@ test('a listener runs in the context of the abort, and a linked signal in that o
   for (const caller of ['first', 'second']) {
     storage.run(caller, () => linked([stop.signal]).signal.addEventListener('abort', record));
   }
-  storage.run('third', () => addAbortListener(stop.signal, record));
+  storage.run('third', () => addSharedListener(stop.signal, record));
   storage.run('abort', () => stop.abort());
   expect(seen).toEqual(['first', 'second', 'abort']);
 });

@@ -40,7 +40,7 @@ export const sessions: Rules = {
     rule: 'If only a read confirms the Lease, validity counts from the first CREATE with an unknown outcome',
     without:
       'An earlier CREATE has stored the session, so others may revoke it while its owner still relies on it.',
-    file: 'src/session/create-session-lease.ts',
+    file: 'src/session/session-creation.ts',
     find: 'this.#inDoubtSince ??= sentAt;',
     replace: 'this.#inDoubtSince = sentAt;',
     shownBy: { test: 'test/standalone/virtual/new-session.test.ts' },
