@@ -26,3 +26,8 @@ export function listed(names: readonly string[], max: number): string {
   const more = names.length - max;
   return `${names.slice(0, max).join(', ')}${more > 0 ? ` and ${String(more)} more` : ''}`;
 }
+
+/** A number with its noun, such as `1 permit` or `2 permits`. */
+export function counted(number: number, what: string): string {
+  return `${String(number)} ${what}${number === 1 ? '' : 's'}`;
+}

@@ -36,8 +36,7 @@ import {
 } from './not-found-hints.ts';
 import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
-import { printable } from '../../cli-runtime/output/text.ts';
+import { counted, printable } from '../../cli-runtime/output/text.ts';
 import { remainingValidityMs, partyText, reservationWarning, seconds } from './session-text.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import type { LockBackend, EvictableHolder } from './with-locks.ts';

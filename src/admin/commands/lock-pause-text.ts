@@ -1,6 +1,6 @@
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { printable } from '../../cli-runtime/output/escape.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../util/text.ts';
 import type { SemaphoreSnapshot } from '../../primitives/lock/resize.ts';
 import type { RepairRun } from './repair-run.ts';
 

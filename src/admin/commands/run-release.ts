@@ -8,7 +8,7 @@ import { statedOwner } from '../../protocol/reservation.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../util/text.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
 import { entryHolder } from '../repair/session-holder.ts';
 import { repair, type RepairRun } from './repair-run.ts';

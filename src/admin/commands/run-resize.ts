@@ -13,7 +13,7 @@ import {
   type ResizeResult,
   type SemaphoreSnapshot,
 } from '../../primitives/lock/resize.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../util/text.ts';
 import { pauseExceptions, resumeCommand, showLock } from './lock-pause-text.ts';
 import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';

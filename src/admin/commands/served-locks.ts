@@ -32,10 +32,9 @@ import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { suggestOtherLocations } from './not-found-hints.ts';
 import { podOf } from '../../cli-runtime/pod-of.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { describeUnreachable } from '../output/server-problems.ts';
-import { printable } from '../../cli-runtime/output/text.ts';
+import { counted, printable } from '../../cli-runtime/output/text.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import type { LockCommand, LockBackend, EvictableHolder } from './with-locks.ts';
 

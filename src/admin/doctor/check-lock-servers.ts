@@ -8,10 +8,9 @@ import type { PartitionStats } from '../../lock-server/server/queries.ts';
 import { beganAt } from '../../lock-server/server/partition-term.ts';
 import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { describeUnreachable } from '../output/server-problems.ts';
-import { durationText, listed } from '../../cli-runtime/output/text.ts';
+import { counted, durationText, listed } from '../../cli-runtime/output/text.ts';
 import { findingOf, type Finding, type ProblemFinding } from './finding.ts';
 
 /**

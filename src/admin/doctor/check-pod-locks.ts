@@ -6,7 +6,7 @@ import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { hasPodEntry, problemView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { cmd, commandText, helmCmd } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../util/text.ts';
 import { USUAL_NAMESPACE } from './check-operator.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
 

@@ -16,7 +16,7 @@ import type { Failure } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import type { Requests } from '../../kube/transport/requests.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../util/text.ts';
 import type { Finding } from './finding.ts';
 
 const CHECK = 'workloads';

@@ -1,8 +1,14 @@
 import type { Change, ChangeType } from '../../inspect/views.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
-import { durationText, printable, shortened, widthOf } from '../../cli-runtime/output/text.ts';
+import {
+  counted,
+  durationText,
+  printable,
+  shortened,
+  widthOf,
+} from '../../cli-runtime/output/text.ts';
 
 const COLOURS: Partial<Record<ChangeType, Colour>> = {
   acquired: 'green',

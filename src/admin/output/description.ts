@@ -24,18 +24,13 @@ import type {
 import { advice, MAX_POD_PROBLEMS, type Advice } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
-import {
-  counted,
-  isGroup,
-  isReserved,
-  metadataText,
-  modeText,
-} from '../../cli-runtime/output/mode-text.ts';
+import { metadataText, modeText } from '../../cli-runtime/output/holder-text.ts';
+import { isGroup, isReserved } from '../../inspect/lock-kinds.ts';
 import { paintStdout, terminalWidth } from '../../cli-runtime/output/paint.ts';
 import { listPodsCommand, podHolderFields, unlistedPodsText } from './pod-lines.ts';
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
-import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
+import { counted, durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 import { MAX_POD_ENTRIES } from '../../protocol/pod-lock/enqueue.ts';
 
 /** Additional input for `leasehold describe`. The object's own Lease does not contain this information. */

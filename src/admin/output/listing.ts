@@ -13,7 +13,8 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import { holdersText, isReserved, podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { holdersText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
+import { isReserved } from '../../inspect/lock-kinds.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
 import { whenText } from './schedule-lines.ts';
 import { tableLines, type Cell, type Column } from '../../cli-runtime/output/table.ts';

@@ -6,7 +6,7 @@ import { MAX_POD_ENTRIES } from '../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
 /** @param failure - why the Pods are not listed, unless the user may not list them */

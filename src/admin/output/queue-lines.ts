@@ -7,7 +7,7 @@ import {
   modeText,
   ownerText,
   podHoldText,
-} from '../../cli-runtime/output/mode-text.ts';
+} from '../../cli-runtime/output/holder-text.ts';
 import { paintStdout } from '../../cli-runtime/output/paint.ts';
 import { tableLines, type Column } from '../../cli-runtime/output/table.ts';
 import { durationText, formatIfSet } from '../../cli-runtime/output/text.ts';

@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { PLAIN } from './escape.ts';
 
-export { durationText, listed } from '../../util/text.ts';
+export { counted, durationText, listed } from '../../util/text.ts';
 export { printable, shellWord } from './escape.ts';
 
 /** The display width of the text in terminal columns. */

@@ -3,7 +3,7 @@ import { holderName, processName } from '../../diagnosis/holder/name.ts';
 import type { LockProblem, LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import { causeText } from '../../diagnosis/problem.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
-import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { parseTimestamp, type Problem, type UnreadableEntry } from '../shared/messages.ts';
 import { actionOn, deletePod, removeEntry } from './actions.ts';
 

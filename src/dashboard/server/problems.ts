@@ -22,8 +22,7 @@ import type {
 } from '../../inspect/views.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
-import { listed } from '../../cli-runtime/output/text.ts';
+import { counted, listed } from '../../cli-runtime/output/text.ts';
 import { actionOn, breakDeadlock, waitsSince } from './actions.ts';
 import {
   keyOf,

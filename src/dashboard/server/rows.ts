@@ -18,7 +18,9 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import { scheduleState } from '../../admin/output/listing.ts';
-import { counted, isGroup, isReserved, podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
+import { isGroup, isReserved } from '../../inspect/lock-kinds.ts';
+import { counted } from '../../util/text.ts';
 import {
   keyOf,
   parseTimestamp,

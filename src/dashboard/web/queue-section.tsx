@@ -1,6 +1,6 @@
 import { QUEUE_PAGE_SIZE, type QueuePage, type Waiter } from '../shared/messages.ts';
-import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
-import { printable } from '../../cli-runtime/output/text.ts';
+import { metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
+import { counted, printable } from '../../cli-runtime/output/text.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { Age, Process, Section } from './components.tsx';
 import { queueQuery } from './store.ts';

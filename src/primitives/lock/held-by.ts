@@ -10,7 +10,6 @@ import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
-import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
 
 /**
  * Describes who holds the lock and for how long, from cached state only.
@@ -52,7 +51,7 @@ export function describeTooFewPermits(
  * Describes one holder for a message. Prefers a holder that seems dead, because it explains why the waiters are
  * blocked. Otherwise describes the oldest holder.
  */
-function describeHolders(
+export function describeHolders(
   { holders, queue, resized }: LockRecord,
   { context, name, view }: LockTarget,
   isWaiting = false,
@@ -83,7 +82,7 @@ function describeHolders(
   }
 }
 
-function oldestOf(holders: readonly Entry[]): Entry | undefined {
+export function oldestOf(holders: readonly Entry[]): Entry | undefined {
   return holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0))[0];
 }
 
@@ -99,82 +98,4 @@ export function heldByReservation(
     ? `if ${holder.owner} has finished, run: ${command.join(' ')}`
     : `for the ${command[1] ?? ''} command, see: leasehold describe ${holder.lock ?? holder.session} -n ${namespace}`;
   return `held by ${holderName(holder, 'message')}${span}${editClause(holder)}${more}; ${remedy}`;
-}
-
-/** A cause that neither a release nor a TTL ends, and that is therefore reported at once. */
-type Block = 'terminating' | 'too few permits' | 'reserved';
-
-/**
- * Emits one event if a caller has waited a long time for a lock. Also emits one event for each holder that seems dead.
- */
-export class LongWaitReporter {
-  readonly #target: LockTarget;
-  readonly #attempt: string;
-  readonly #since: number;
-  #isReported = false;
-  readonly #reportedBlocks = new Set<Block>();
-  readonly #reportedSilent = new Set<string>();
-
-  constructor(target: LockTarget, attempt: string) {
-    this.#target = target;
-    this.#attempt = attempt;
-    this.#since = target.context.deps.clock.now();
-  }
-
-  /** Reports at once that the Lease is being deleted, because no TTL limits that wait. */
-  reportTerminating({ lease }: LockRecord): void {
-    this.#reportBlock('terminating', terminatingText(lease));
-  }
-
-  check(record: LockRecord): number {
-    const { context, name } = this.#target;
-    const { clock, observe } = context.deps;
-    const about = { lock: name.original, attempt: this.#attempt };
-    for (const entry of record.holders) {
-      const { session: holder } = entry;
-      if (this.#reportedSilent.has(holder) || context.sessions.ownerOf(entry)) continue;
-      const unseenMs = context.deaths.watchSilence(entry);
-      if (unseenMs === undefined) continue;
-      this.#reportedSilent.add(holder);
-      const freeInMs = context.deaths.freeInMs(entry);
-      observe({ type: 'holder-silent', ...about, holder, unseenMs, freeInMs });
-    }
-    const tooFew = describeTooFewPermits(record, this.#target);
-    if (tooFew !== undefined) this.#reportBlock('too few permits', tooFew);
-    else this.#reportReservation(record);
-    if (this.#isReported || tooFew !== undefined) return Infinity;
-    const waitedMs = clock.now() - this.#since;
-    if (waitedMs < LONG_WAIT_MS) return LONG_WAIT_MS - waitedMs;
-    const why = describeHolders(record, this.#target);
-    this.#isReported = why !== undefined;
-    if (why !== undefined) observe({ type: 'long-wait', ...about, waitedMs, why });
-    return Infinity;
-  }
-
-  #reportReservation(record: LockRecord): void {
-    const { context, view } = this.#target;
-    if (view.isFiltered && !view.synced) return;
-    const oldest = oldestOf(record.holders);
-    const holder = oldest && context.deaths.holderOf(oldest);
-    if (holder?.kind !== 'reservation') return;
-    const reservedBy = holder.owner;
-    this.#isReported = true;
-    this.#reportBlock('reserved', describeHolders(record, this.#target) ?? '', { reservedBy });
-  }
-
-  #reportBlock(cause: Block, why: string, more?: { reservedBy: string }): void {
-    if (this.#reportedBlocks.has(cause)) return;
-    this.#reportedBlocks.add(cause);
-    const { context, name } = this.#target;
-    const { clock, observe } = context.deps;
-    const waitedMs = clock.now() - this.#since;
-    observe({
-      type: 'long-wait',
-      lock: name.original,
-      attempt: this.#attempt,
-      waitedMs,
-      why,
-      ...more,
-    });
-  }
 }

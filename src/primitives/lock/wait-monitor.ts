@@ -6,7 +6,7 @@ import { settle, type RecordChange } from '../../protocol/settle.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/liveness/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { LongWaitReporter } from './held-by.ts';
+import { LongWaitReporter } from './long-wait-reporter.ts';
 import type { AttemptPosition } from './attempt-position.ts';
 import { observationDelays, OBSERVED_WAITERS, predecessors } from './observed-entries.ts';
 

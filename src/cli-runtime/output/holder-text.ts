@@ -1,8 +1,12 @@
 import { holderOf, type HolderFields } from '../../diagnosis/holder/holder.ts';
 import { holderName } from '../../diagnosis/holder/name.ts';
+import { isGroup } from '../../inspect/lock-kinds.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
-import { durationText, printable } from './text.ts';
+import { counted, durationText } from '../../util/text.ts';
+import { printable } from './escape.ts';
+
+/** Texts about holders and waiters, for the CLI and the dashboard. This module also runs in the browser. */
 
 /** Summarizes the holders of a lock: the session or Pod if there is one holder, otherwise a count. */
 export function holdersText(view: LockView): string {
@@ -31,23 +35,10 @@ export function podHoldText({ until, untilExited, atMostSeconds, job }: PodLockV
   return `${event ? `until ${event}, ` : ''}at most ${durationText(atMostSeconds)}`;
 }
 
-/** Whether reservations are the only holders of the lock. */
-export function isReserved({ state, holders }: LockView): boolean {
-  return state === 'held' && holders.every((view) => holderOf(view).kind === 'reservation');
-}
-
-export function isGroup({ holders }: Pick<LockView, 'holders'>): boolean {
-  return holders.length > 0 && holders.every(({ member }) => member);
-}
-
 export function modeText({ mode, permits }: Pick<EntryView, 'mode' | 'permits'>): string {
   return permits === null ? mode : counted(permits, 'permit');
 }
 
 export function metadataText({ metadata }: Pick<EntryView, 'metadata'>): string | undefined {
   return metadata === null ? undefined : printable(JSON.stringify(metadata));
-}
-
-export function counted(number: number, what: string): string {
-  return `${String(number)} ${what}${number === 1 ? '' : 's'}`;
 }
