@@ -51,5 +51,5 @@ export type { Duration } from './util/duration.ts';
 export type { Metadata } from './protocol/metadata.ts';
 export { LeaseholdError, isLeaseholdError } from './util/errors.ts';
 export type { LeaseholdErrorCode } from './util/errors.ts';
-export type { ApiServerState, LeaseholdEvent, Observer } from './util/events.ts';
+export type { ApiHealth, ApiServerState, LeaseholdEvent, Observer } from './util/events.ts';
 export type { EventLogger } from './client/log.ts';

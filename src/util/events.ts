@@ -169,7 +169,7 @@ export type LeaseholdEvent =
       isRejection?: true;
     }
   /** This client's view of the API server has changed. While it is `silent` or `congested`, the client opens fewer connections. */
-  | { type: 'api-health'; state: ApiServerState; previous: ApiServerState }
+  | { type: 'api-health'; state: ApiHealth; previous: ApiHealth }
   /**
    * The API server has sent a warning, for example from the guard's admission policies in warning mode. Each distinct
    * text is emitted only once.
@@ -269,4 +269,7 @@ export interface Renewal {
 export type RenewalObserver = (renewal: Renewal) => void;
 
 /** The state of the API server, as one client sees it. */
-export type ApiServerState = 'healthy' | 'unavailable' | 'silent' | 'congested';
+export type ApiHealth = 'healthy' | 'unavailable' | 'silent' | 'congested';
+
+/** Another name for {@link ApiHealth}. It is unrelated to the type of this name in `leasehold/testing`. */
+export type ApiServerState = ApiHealth;

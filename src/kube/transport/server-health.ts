@@ -1,5 +1,5 @@
 import type { Deps } from '../../util/deps.ts';
-import type { ApiServerState } from '../../util/events.ts';
+import type { ApiHealth } from '../../util/events.ts';
 import type { Outcome, Unknown } from '../outcome.ts';
 import { lacksPermission } from '../rejection.ts';
 import type { KubeRequest } from './requests.ts';
@@ -50,7 +50,7 @@ interface LateResponse {
  */
 export class ServerHealth {
   readonly #deps: HealthDeps;
-  #reportedState: ApiServerState = 'healthy';
+  #reportedState: ApiHealth = 'healthy';
   #dials: Dials | undefined;
   #inFlight = 0;
   #lowestLatencyMs: number | undefined;
@@ -61,7 +61,7 @@ export class ServerHealth {
     this.#deps = deps;
   }
 
-  get state(): ApiServerState {
+  get state(): ApiHealth {
     if (!this.isBackingOff) return this.#probeFailure ? 'unavailable' : 'healthy';
     return this.backlogMs > 0 && !this.#probeFailure ? 'congested' : 'silent';
   }
