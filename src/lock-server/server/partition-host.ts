@@ -481,7 +481,7 @@ export class LockServerHost implements ConnectionOwner {
       clock.schedule(recoverFor, () => partition.recovered()),
       clock.schedule(WATCH_DELAY_MS, watch),
       clock.schedule(WAITER_RECOVERY_MS, () => {
-        partition.stopAwaitingWaiters();
+        partition.stopWithholdingForWaiters();
         watch();
       }),
     ];

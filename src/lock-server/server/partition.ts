@@ -144,7 +144,7 @@ export class Partition {
    * Stops withholding locks for the previous owner's waiters. From now on, the recovery waits only for the previous
    * owner's holders. A waiter that reports later loses only its position in the queue.
    */
-  stopAwaitingWaiters(): void {
+  stopWithholdingForWaiters(): void {
     this.#recovery?.forgetWaits();
     this.#advanceRecovery();
   }

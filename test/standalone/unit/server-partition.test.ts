@@ -52,7 +52,7 @@ describe("a partition that is taken over with the previous owner's client list",
       partition.get('other', ask(id, lock), false);
     }
     expect(drain(heard)).toEqual(['other got 0', 'other queued 1', 'other queued 2']);
-    partition.stopAwaitingWaiters();
+    partition.stopWithholdingForWaiters();
     expect(drain(heard)).toEqual(['other got 2']);
     partition.forget('missing');
     expect(drain(heard)).toEqual(['other got 1', 'recovered']);
