@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
+import { productionDeps } from '../util/deps.ts';
 import { limitOf, idleTimeoutOf, ttlSeconds, type Duration } from '../util/duration.ts';
 import { invalid, textOf } from '../util/errors.ts';
 import type { Observer, RenewalObserver } from '../util/events.ts';
@@ -121,11 +122,8 @@ export async function connectTo(
     const leasehold = new Leasehold(
       transport,
       {
-        clock,
-        random: Math.random,
-        observe,
+        ...productionDeps(clock, observe),
         onRenewal: onRenewal ?? telemetry?.onRenewal,
-        spreadsRenewals: true,
         exitPolicy,
       },
       {

@@ -22,3 +22,8 @@ export interface ExitPolicy {
   readonly stepDownMs: number | undefined;
   readonly exit: (event: Extract<LeaseholdEvent, { type: 'exiting' }>) => void;
 }
+
+/** The dependencies of a client outside of tests and simulations. */
+export function productionDeps(clock: Clock, observe: Observer): Deps {
+  return { clock, random: Math.random, observe, spreadsRenewals: true };
+}

@@ -18,6 +18,7 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { checkReason } from '../../protocol/metadata.ts';
 import { checkOwnerName } from '../../protocol/reservation.ts';
 import { linked, rejectOnAbort } from '../../util/abort.ts';
+import { productionDeps } from '../../util/deps.ts';
 import { limitOf, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import { warnIfInvisible } from '../../util/invisible-characters.ts';
@@ -94,19 +95,11 @@ async function clientOf(cluster: Cluster, identity: Identity, ttl: number): Prom
     principal: new Principal(podClaims(await access.authorization(false))?.uid),
   };
   const warn = warningPrinter();
-  return new ClientCore(
-    transport,
-    {
-      clock,
-      random: Math.random,
-      observe: (event) => {
-        warn(event);
-        if (event.type === 'waiting') printMessage(`lock ${event.lock} is taken: waiting for it`);
-      },
-    },
-    settings,
-    () => undefined,
-  );
+  const deps = productionDeps(clock, (event) => {
+    warn(event);
+    if (event.type === 'waiting') printMessage(`lock ${event.lock} is taken: waiting for it`);
+  });
+  return new ClientCore(transport, deps, settings, () => undefined);
 }
 
 async function report(result: ReserveResult, lock: string, flags: ReserveFlags): Promise<number> {
