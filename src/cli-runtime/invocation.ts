@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join, sep } from 'node:path';
+import { COMMAND_TABLE } from './command-table.ts';
 import { invocation, setInvocation } from './output/command-line.ts';
 
-const COMMAND =
-  /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|probe|release|reserve|resign|resize|resume|revoke|run|server|sidecar|trigger|unreserve|watch)\b)/;
+const VERBS = [...COMMAND_TABLE.keys()].join('|');
+const COMMAND = String.raw`(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:${VERBS})\b)`;
 /** A quoted value after a flag or after `leasehold VERB`, such as the owner `'leasehold run 12'`. */
 const QUOTED_ARGUMENT = /(?<=(?: -[a-z-]+|\bleasehold [a-z]+) \$?)'(?:'\\''|[^'])*'/;
-const ARGUMENT_OR_COMMAND = new RegExp(`(${QUOTED_ARGUMENT.source})|${COMMAND.source}`, 'g');
+const ARGUMENT_OR_COMMAND = new RegExp(`(${QUOTED_ARGUMENT.source})|${COMMAND}`, 'g');
 
 /** Records how the user invokes this program, such as `npx leasehold`. */
 export function setProgramName(words: string): void {

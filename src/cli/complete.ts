@@ -2,6 +2,7 @@ import { Command, type Option } from 'commander';
 import type { Cluster } from '../kube/cluster.ts';
 import type { Facts } from '../inspect/facts.ts';
 import { commandFirst } from './command-first.ts';
+import { COMMAND_TABLE } from '../cli-runtime/command-table.ts';
 import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
 /**
@@ -10,24 +11,6 @@ import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-
  */
 const FILES = ':0';
 const NO_FILES = ':4';
-
-/** For each command, the kinds of objects that the first argument can name. */
-const KINDS_BY_COMMAND: Readonly<Record<string, readonly Facts['kind'][]>> = {
-  exec: ['lock'],
-  elect: ['election'],
-  reserve: ['lock'],
-  unreserve: ['lock'],
-  describe: ['lock', 'election', 'schedule', 'state', 'server', 'session'],
-  watch: ['lock', 'election', 'schedule', 'state', 'session'],
-  release: ['lock'],
-  resize: ['lock'],
-  resign: ['election'],
-  revoke: ['session'],
-  pause: ['schedule'],
-  resume: ['schedule', 'lock'],
-  trigger: ['schedule'],
-  server: ['server'],
-};
 
 interface Suggestion {
   readonly word: string;
@@ -91,7 +74,7 @@ async function suggestionsFor(
   }
   // The locks of a lock server are not completed: they are not Leases, and querying the server is too slow.
   if (names > 0 || flags.server !== undefined) return [];
-  const kinds = KINDS_BY_COMMAND[name];
+  const kinds = COMMAND_TABLE.get(name)?.kinds;
   if (kinds) return inCluster(flags, (cluster) => leases(cluster, kinds));
   return (command.registeredArguments[0]?.argChoices ?? []).map((word) => ({ word }));
 }

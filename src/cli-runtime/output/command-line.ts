@@ -1,4 +1,5 @@
 import type { Command } from '../../diagnosis/problem.ts';
+import { COMMAND_TABLE } from '../command-table.ts';
 import { shellWord } from './escape.ts';
 
 /**
@@ -51,19 +52,6 @@ const HELM_FLAGS: Flags = {
   asGroup: '--kube-as-group',
 };
 
-/** In a suggestion, the word after one of these commands is a name, which may be any text. */
-const VERBS_WITH_NAME: ReadonlySet<string> = new Set([
-  'describe',
-  'pause',
-  'release',
-  'reserve',
-  'resign',
-  'resize',
-  'resume',
-  'trigger',
-  'unreserve',
-]);
-
 let current: Invocation = { program: 'leasehold', connection: {} };
 
 export function invocation(): Invocation {
@@ -108,7 +96,8 @@ export function plainCommandText(command: Command): string {
 function render(words: readonly string[], flags: string): string {
   const [program, verb = '', name = '', ...rest] = words;
   // The name is optional for `watch`, which is suggested only with `--server`.
-  const hasName = VERBS_WITH_NAME.has(verb) || (verb === 'watch' && rest[0] === '--server');
+  const hasName =
+    COMMAND_TABLE.get(verb)?.takesOnlyName ?? (verb === 'watch' && rest[0] === '--server');
   // A name with a leading dash would be parsed as a flag, unless it follows `--`.
   if (program === 'leasehold' && hasName && /^(?:\$?')?-/.test(name)) {
     return `${[program, verb, ...rest].join(' ')}${flags} -- ${name}`;

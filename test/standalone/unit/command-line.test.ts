@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import ts from 'typescript';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { COMMANDS } from '../../../src/cli/commands.ts';
+import { COMMAND_TABLE } from '../../../src/cli-runtime/command-table.ts';
 import {
   addClusterOptions,
   type ClusterFlags,
@@ -157,6 +158,22 @@ describe('a suggested command', () => {
     ]);
     expect(wrapped(`${first}; or wait`, 500)).toEqual([`${first};`, 'or wait']);
   });
+});
+
+it('the command table lists each command, and knows which ones take a name', () => {
+  const program = new Command();
+  for (const add of COMMANDS) add(program);
+  const defined = program.commands.map((command) => {
+    const [first, ...others] = command.registeredArguments;
+    const hasName = first?.name() === 'name' || first?.name() === 'session';
+    return [command.name(), hasName, hasName && first.required && others.length === 0] as const;
+  });
+  const listed = [...COMMAND_TABLE].map(([name, { kinds, takesOnlyName = false }]) => [
+    name,
+    kinds !== undefined,
+    takesOnlyName,
+  ]);
+  expect(listed).toEqual(defined.toSorted(([a], [b]) => a.localeCompare(b)));
 });
 
 describe('the source files', { tags: 'long' }, () => {
