@@ -8,10 +8,17 @@ import { REPORTERS } from './test/support/ledger.ts';
 
 /** These files change or depend on process-wide state, so each file runs in its own process. */
 const ISOLATED = [
-  'test/standalone/unit/{api-warnings,connection-replacement,election-warnings,exec-plugin,failed-work,nestjs*,proxy,redlock-signals,retained-signals,run-application}.test.ts',
-  'test/standalone/unit/{example-controller,signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
-  'test/standalone/unit/{ambiguous-schedules,invisible-names,overdue-renewal,wrong-arguments}.test.ts',
-  'test/standalone/virtual/closed-client.test.ts',
+  'test/standalone/adapters/{nestjs-contract,nestjs-leader,nestjs-nesting,nestjs-page,nestjs,redlock-signals}.test.ts',
+  'test/standalone/admission/api-warnings.test.ts',
+  'test/standalone/callbacks/{retained-signals,unread-work}.test.ts',
+  'test/standalone/client/{closed-client,invisible-names,shutdown-signals,telemetry,unknown-options,wrong-arguments}.test.ts',
+  'test/standalone/elections/{example-controller,warnings}.test.ts',
+  'test/standalone/kubeconfig/{exec-plugin,proxy}.test.ts',
+  'test/standalone/schedules/{ambiguous-options,failed-runs}.test.ts',
+  'test/standalone/sessions/overdue-renewal.test.ts',
+  'test/standalone/supervisor/run-application.test.ts',
+  'test/standalone/testing/{spies,test-cluster}.test.ts',
+  'test/standalone/transport/connection-replacement.test.ts',
 ];
 
 /** These files need a program besides Node. */
@@ -113,8 +120,8 @@ export default defineConfig({
       // The projects of `npm test`.
       {
         name: 'unit',
-        include: ['test/standalone/{unit,virtual,tools}/**/*.test.ts'],
-        exclude: ISOLATED,
+        include: ['test/standalone/**/*.test.ts'],
+        exclude: [...ISOLATED, 'test/standalone/{sim,fuzz}/**'],
         isolate: false,
         ...native,
         ...cpuBound,

@@ -2,7 +2,7 @@
  * Long durations for tests that run in real time and do not test expiry. A busy machine may give a process no CPU for
  * ten seconds. With the default durations, that process would lose its locks and its leadership.
  *
- * Put tests that need short durations in `test/standalone/virtual`, or in a `*.timing.test.ts` file, which runs alone.
+ * Put tests that need short durations in `test/standalone`, or in a `*.timing.test.ts` file, which runs alone.
  */
 export const LONG_TTL = '120s';
 

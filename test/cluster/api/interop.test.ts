@@ -3,7 +3,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import type { Leadership } from '../../../src/index.ts';
-import { electionAnnotations } from '../../standalone/unit/notes-of.ts';
+import { electionAnnotations } from '../../standalone/support/notes-of.ts';
 import { goCandidate, type ElectionTimings } from './go-candidate.ts';
 import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';

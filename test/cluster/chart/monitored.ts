@@ -8,7 +8,7 @@ import { wallTimeOf, type VirtualHost } from '../../../src/testing/virtual/host.
 import {
   OperatorWorld,
   intercept as interceptRequests,
-} from '../../standalone/unit/operator-world.ts';
+} from '../../standalone/operator/operator-world.ts';
 import { TestJobs } from './pod-locks/virtual-jobs.ts';
 import type { Scrape } from './prometheus.ts';
 import { pause } from '../../../src/util/clock.ts';

@@ -5,7 +5,7 @@ import { root } from '../../../harness/helm/helm.ts';
 import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
-import type { TestPod } from '../../standalone/unit/operator-world.ts';
+import type { TestPod } from '../../standalone/operator/operator-world.ts';
 import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 import { TestPods } from './pod-locks/virtual-pods.ts';

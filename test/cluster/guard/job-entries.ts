@@ -16,7 +16,7 @@ import {
 import { isWaiting, lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { HOLDER_PREFIX, parseRecord } from '../../../src/protocol/record.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
-import { must } from '../../standalone/virtual/world/helpers.ts';
+import { must } from '../../standalone/support/world/helpers.ts';
 import { now } from './attacks.ts';
 import { NEVER_EXPIRES, create, uniqueName } from './leases.ts';
 import { accepted, attempt, grantTo, patch, queueKey } from './lock-entries.ts';

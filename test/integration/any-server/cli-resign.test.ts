@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { lastTerm } from '../../../src/protocol/last-term.ts';
-import { electionAnnotations } from '../../standalone/unit/notes-of.ts';
+import { electionAnnotations } from '../../standalone/support/notes-of.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();

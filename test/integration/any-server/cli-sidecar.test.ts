@@ -8,7 +8,7 @@ import { readPage } from '../../../harness/docs/tables.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { client, type Client } from '../../../harness/cluster/helpers.ts';
-import { processWarnings } from '../../standalone/unit/diagnostics.ts';
+import { processWarnings } from '../../standalone/support/diagnostics.ts';
 
 const fixture = useSharedFixture();
 let sidecar: Sidecar;

@@ -34,7 +34,7 @@ const PERSISTENT_LEASES = new Set(['imported', 'orders', 'phase', 'published']);
 
 /**
  * Defines tests of the basic lifecycle of each primitive. They run in virtual time, on the embedded API server, on a
- * real API server, and with the guard. The tests in `test/standalone/virtual` cover request counts, timing and
+ * real API server, and with the guard. The tests in `test/standalone` cover request counts, timing and
  * failures.
  *
  * @param settled - in virtual time, advances the clock until the given promise has settled

@@ -6,7 +6,7 @@ import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
-import { VARIANTS } from '../../standalone/unit/kubeconfig-variants.ts';
+import { VARIANTS } from '../../standalone/kubeconfig/variants.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { Kubectl } from './kubectl.ts';

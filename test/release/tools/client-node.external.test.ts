@@ -11,7 +11,7 @@ import {
   startEchoServer,
   testKubeConfig,
   useCleanEnvironment,
-} from '../../standalone/unit/kubeconfig-contract.ts';
+} from '../../standalone/kubeconfig/contract.ts';
 import { buildIfChanged, DIST } from '../../support/built.ts';
 import { useDirectory } from '../../support/directory.ts';
 

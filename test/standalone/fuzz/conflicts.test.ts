@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { World } from '../virtual/world/world.ts';
+import { World } from '../support/world/world.ts';
 
 const TIMES = { leaseDuration: '15s', renewDeadline: '10s', retryPeriod: '2s' } as const;
 const PHASE_MS = 3_000;

@@ -20,8 +20,8 @@ import { PERMITS_ANNOTATION, VOID_ANNOTATION, type Lease } from '../../../src/pr
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { settle } from '../../../src/protocol/settle.ts';
 import { LeaseStore } from '../sim/world/store.ts';
-import { AT, ago, described, entry, lock, session, snapshotOf } from '../unit/leases.ts';
-import { must } from '../virtual/world/helpers.ts';
+import { AT, ago, described, entry, lock, session, snapshotOf } from '../support/leases.ts';
+import { must } from '../support/world/helpers.ts';
 import { forAll } from './budget.ts';
 
 const mostly = <T>(usual: T, ...others: T[]) =>

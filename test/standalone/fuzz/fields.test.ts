@@ -10,7 +10,7 @@ import {
   parseResizing,
 } from '../../../src/protocol/permits.ts';
 import { formatWaits, waitsOf, type Wait } from '../../../src/protocol/waits.ts';
-import { entryWith } from '../unit/leases.ts';
+import { entryWith } from '../support/leases.ts';
 import { forAll } from './budget.ts';
 import { mangle, mangling } from './mangling.ts';
 

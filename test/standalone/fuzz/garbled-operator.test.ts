@@ -8,7 +8,7 @@ import { Manager } from '../../../src/operator/manager.ts';
 import { giveUpTerm, reclaim } from '../../../src/supervisor/reclaim.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
-import { OperatorWorld } from '../unit/operator-world.ts';
+import { OperatorWorld } from '../operator/operator-world.ts';
 import { forAll, expectNoCrash } from './budget.ts';
 import { GarbledRequests, corruptions, type Corruption } from './garbled-requests.ts';
 

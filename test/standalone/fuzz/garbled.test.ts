@@ -8,7 +8,7 @@ import type { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { TestApiServer } from '../unit/api-server-fixture.ts';
+import { TestApiServer } from '../testing/api-server-fixture.ts';
 import { forAll, expectNoCrash } from './budget.ts';
 import { GarbledRequests, corruptions, type Corruption } from './garbled-requests.ts';
 

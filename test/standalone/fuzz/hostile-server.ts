@@ -1,5 +1,5 @@
 import { createServer, type Socket } from 'node:net';
-import { listen } from '../unit/local-server.ts';
+import { listen } from '../support/local-server.ts';
 
 /** Responds to a request by writing arbitrary bytes to the socket. */
 type Respond = (socket: Socket, path: string) => void;

@@ -6,7 +6,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import type { LeaseOutcome } from '../../../src/kube/outcome.ts';
 import { errorOf } from '../../../src/kube/status-error.ts';
-import { transportTo } from '../unit/local-server.ts';
+import { transportTo } from '../support/local-server.ts';
 import { forAll, expectNoCrash } from './budget.ts';
 import { CHUNKED, UPGRADE, httpResponse, chunk, hostileServer } from './hostile-server.ts';
 import { mangle, mangling } from './mangling.ts';

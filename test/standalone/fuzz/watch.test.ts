@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { LeaseView } from '../../../src/kube/lease/lease-view.ts';
-import { transportTo } from '../unit/local-server.ts';
+import { transportTo } from '../support/local-server.ts';
 import { forAll, expectNoCrash } from './budget.ts';
 import { CHUNKED, UPGRADE, httpResponse, chunk, flood, hostileServer } from './hostile-server.ts';
 import { mangle, mangling } from './mangling.ts';

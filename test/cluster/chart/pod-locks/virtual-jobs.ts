@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/requests.ts';
-import { refused, templateMetadata } from '../../../standalone/virtual/job-lock-world.ts';
+import { refused, templateMetadata } from '../../../standalone/pod-locks/job-lock-world.ts';
 
 /** The owner's uid equals its name. */
 export function ownerReferences(kind: 'Job' | 'CronJob', name: string): object[] {

@@ -1,7 +1,7 @@
 import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost, wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/requests.ts';
-import { seconds, type OperatorWorld } from '../../../standalone/unit/operator-world.ts';
+import { seconds, type OperatorWorld } from '../../../standalone/operator/operator-world.ts';
 import { prefixed } from './options.ts';
 import { newPod, podsPath, type Texts } from './pods.ts';
 import { ownerReferences } from './virtual-jobs.ts';

@@ -1,5 +1,5 @@
 // A program written for the `redlock` npm package, to test leasehold's drop-in replacement.
-// `test/standalone/unit/redlock-types.test.ts` also compiles it against the types of the original package.
+// `test/standalone/adapters/redlock-types.test.ts` also compiles it against the types of the original package.
 import {
   ExecutionError,
   Lock,

@@ -1,13 +1,13 @@
 /** The table of crashes and rollouts, in a `TestCluster`. That has no operator and no silent failover. */
 import type { Grant } from '../../sim/invariants/claims.ts';
-import type { Driver } from '../../virtual/survival/drivers.ts';
-import { Pod, type PodCluster, type Settings } from '../../virtual/survival/pod.ts';
+import type { Driver } from '../../across-primitives/survival/drivers.ts';
+import { Pod, type PodCluster, type Settings } from '../../across-primitives/survival/pod.ts';
 import {
   replaceReplicas,
   startServer,
   STARTUP_MS,
   type Procedure,
-} from '../../virtual/survival/rollout.ts';
+} from '../../across-primitives/survival/rollout.ts';
 import {
   bothWays,
   DEFAULT_TTL,
@@ -15,7 +15,7 @@ import {
   LONG_TTL,
   SETTINGS_TABLE,
   TTL_TABLE,
-} from '../../virtual/survival/tables.ts';
+} from '../../across-primitives/survival/tables.ts';
 import { inTestCluster, type Program, type Stage } from '../stage.ts';
 
 const FAULTS = {

@@ -1,7 +1,7 @@
 // @module-tag long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { must } from '../../virtual/world/helpers.ts';
+import { must } from '../../support/world/helpers.ts';
 import { expectNoCrash, forAll } from '../budget.ts';
 import { PREVIOUS, REMOVED, type Edit } from './edits.ts';
 import { PROGRAMS, type Program } from './programs.ts';

@@ -3,8 +3,8 @@ import type { Lease } from '../../../../src/protocol/lease.ts';
 import { isSameJson, type KubeObject } from '../../../../src/testing/api-server/object.ts';
 import { DirectNetwork } from '../../../../src/testing/virtual/direct-network.ts';
 import { pause } from '../../../../src/util/clock.ts';
-import { intercept, type TestPod } from '../../unit/operator-world.ts';
-import { PodLockWorld } from '../../virtual/pod-lock-world.ts';
+import { intercept, type TestPod } from '../../operator/operator-world.ts';
+import { PodLockWorld } from '../../pod-locks/pod-lock-world.ts';
 import { edited, fieldsOf, valuesOf, type Edit } from './edits.ts';
 import { PROGRAMS, type Program } from './programs.ts';
 

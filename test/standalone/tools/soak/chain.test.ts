@@ -1,7 +1,7 @@
 // @module-tag long
 import { expect, it } from 'vitest';
-import { sleep } from '../../virtual/world/helpers.ts';
-import { World } from '../../virtual/world/world.ts';
+import { sleep } from '../../support/world/helpers.ts';
+import { World } from '../../support/world/world.ts';
 import { isCollected } from '../../../../harness/util/collected.ts';
 
 it('released lock handles are garbage-collected when each run() callback starts the next run()', async () => {

@@ -1,10 +1,10 @@
 import type { Rules } from '../mutant.ts';
 
-const REJOIN = { test: 'test/standalone/virtual/rejoin.test.ts' };
-const FULL_QUEUE = { test: 'test/standalone/virtual/full-queue.test.ts' };
-const MARKS = { test: 'test/standalone/virtual/arrival-marks.test.ts' };
-const CROWDS = { test: 'test/standalone/virtual/crowds.test.ts' };
-const FRONT_LABELS = { test: 'test/standalone/virtual/front-labels.test.ts' };
+const REJOIN = { test: 'test/standalone/crowds/rejoin.test.ts' };
+const FULL_QUEUE = { test: 'test/standalone/crowds/full-queue.test.ts' };
+const MARKS = { test: 'test/standalone/crowds/arrival-marks.test.ts' };
+const CROWDS = { test: 'test/standalone/crowds/crowds.test.ts' };
+const FRONT_LABELS = { test: 'test/standalone/crowds/front-labels.test.ts' };
 
 export const busyLocks: Rules = {
   'rejoin-by-patch': {
@@ -175,7 +175,7 @@ export const busyLocks: Rules = {
     file: 'src/primitives/lock/join/join-backoff.ts',
     find: 'usable.slice(1)',
     replace: 'usable',
-    shownBy: { test: 'test/standalone/unit/join-backoff.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/join-backoff.test.ts' },
   },
   'joins-starve-grant': {
     rule: 'others keep joining, while a grant is overdue',
@@ -183,7 +183,7 @@ export const busyLocks: Rules = {
     file: 'src/primitives/lock/join/crowd-backoff.ts',
     find: 'isOverdue || ',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/join-backoff.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/join-backoff.test.ts' },
   },
   'retries-on-stale-record': {
     rule: 'Each retry needs a newer record',

@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-const shownBy = { test: 'test/standalone/virtual/callback-scope.test.ts' };
+const shownBy = { test: 'test/standalone/callbacks/scope.test.ts' };
 
 export const callbacks: Rules = {
   'throw-aborts-nothing': {

@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-const shownBy = { test: 'test/standalone/virtual/brownout.test.ts' };
+const shownBy = { test: 'test/standalone/outages/brownout.test.ts' };
 const HEALTH = 'src/kube/transport/server-health.ts';
 
 export const connections: Rules = {
@@ -10,7 +10,7 @@ export const connections: Rules = {
     file: 'src/kube/transport/sockets.ts',
     find: '{ ...options, session: session.ticket }',
     replace: 'options',
-    shownBy: { test: 'test/standalone/unit/tls-session.test.ts' },
+    shownBy: { test: 'test/standalone/transport/tls-session.test.ts' },
   },
   'connections-never-back-off': {
     rule: 'The gap between new connections then grows',
@@ -42,7 +42,7 @@ export const connections: Rules = {
     file: HEALTH,
     find: 'MAX_STRETCH = 3',
     replace: 'MAX_STRETCH = 1',
-    shownBy: { test: 'test/standalone/unit/stretched-timeout.test.ts' },
+    shownBy: { test: 'test/standalone/transport/stretched-timeout.test.ts' },
   },
   'fleet-returns-at-once': {
     rule: 'the client replaces a lost session only after a probe has taken less than 1 s',
@@ -58,7 +58,7 @@ export const connections: Rules = {
     file: HEALTH,
     find: 'this.backlogMs > 0 && !this.#probeFailure',
     replace: 'this.backlogMs > 0',
-    shownBy: { test: 'test/standalone/unit/server-health.test.ts' },
+    shownBy: { test: 'test/standalone/transport/server-health.test.ts' },
   },
   'renewals-starve': {
     rule: 'until 11 s after the last request of that renewal',
@@ -82,7 +82,7 @@ export const connections: Rules = {
     file: 'src/session/hedge-delay.ts',
     find: 'HEADROOM * backlogMs',
     replace: '0',
-    shownBy: { test: 'test/standalone/virtual/congested-server.test.ts' },
+    shownBy: { test: 'test/standalone/outages/congested-server.test.ts' },
   },
   'spaced-hedges-come-too-late': {
     rule: 'It still sends one at the last moment',
@@ -90,7 +90,7 @@ export const connections: Rules = {
     file: 'src/session/hedge-delay.ts',
     find: 'Math.min(expectedMs, lastChanceMs)',
     replace: 'expectedMs',
-    shownBy: { test: 'test/standalone/virtual/congested-server.test.ts' },
+    shownBy: { test: 'test/standalone/outages/congested-server.test.ts' },
   },
   'denials-always-reconnect': {
     rule: 'If the denials go on, it backs off to once a minute',
@@ -98,6 +98,6 @@ export const connections: Rules = {
     file: 'src/kube/transport/connection-manager.ts',
     find: 'now < this.#staysOnDenialUntil',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/sick-replicas.test.ts' },
+    shownBy: { test: 'test/standalone/transport/sick-replicas.test.ts' },
   },
 };

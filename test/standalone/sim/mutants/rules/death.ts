@@ -7,7 +7,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: 'isSessionRevoked(lease) && isSession(lease)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/death.test.ts' },
   },
   'revoke-at-first-sight': {
     rule: "have not changed for a TTL on the observer's monotonic clock, since it first saw them",
@@ -45,7 +45,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: 'Math.max(this.#longestTtl, statedTtl)',
     replace: 'statedTtl',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'death-by-resource-version': {
     rule: 'The `resourceVersion` does not count, as any label changes it',
@@ -53,7 +53,7 @@ export const death: Rules = {
     file: 'src/protocol/session-lease.ts',
     find: "`${lease.spec?.holderIdentity ?? ''} ${lease.spec?.renewTime ?? ''}`",
     replace: "lease.metadata.resourceVersion ?? ''",
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/death.test.ts' },
   },
   'revoke-without-version': {
     rule: 'it empties `holderIdentity` in that version by compare-and-swap, which fails if the owner has renewed',
@@ -91,7 +91,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: "read || this.#observation.seen !== 'missing'",
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/death.test.ts' },
   },
   'void-ignored': {
     rule: 'Abandoned: the session lists the attempt. Only that attempt is dead',
@@ -100,7 +100,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: 'return this.#abandoned.has(attempt);',
     replace: 'return this.#isDead() && this.#abandoned.has(attempt);',
-    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
+    shownBy: { test: 'test/standalone/locks/writes-in-doubt.test.ts' },
   },
   'try-once-by-server-clock': {
     rule: "The server's clock is no proof, as API servers may have different clocks",
@@ -123,7 +123,7 @@ export const death: Rules = {
     file: 'src/session/liveness/death-detector.ts',
     find: '(session.deadFor ?? -1) >= lockDelayOf(entry)',
     replace: 'session.deadFor !== undefined',
-    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+    shownBy: { test: 'test/standalone/locks/lock-delay.test.ts' },
   },
   'revocation-ignores-lock-delay': {
     rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
@@ -131,7 +131,7 @@ export const death: Rules = {
     file: 'src/session/revoke.ts',
     find: 'lockDelayOf(entry) > 0',
     replace: 'lockDelayOf(entry) > 0 && entry.session !== revoked?.name',
-    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+    shownBy: { test: 'test/standalone/locks/lock-delay.test.ts' },
   },
   'supervisor-ignores-lock-delay': {
     rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
@@ -139,7 +139,7 @@ export const death: Rules = {
     file: 'src/supervisor/reclaim.ts',
     find: 'isOwnEntry(entry) && lockDelayOf(entry) === 0',
     replace: 'isOwnEntry(entry)',
-    shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
+    shownBy: { test: 'test/standalone/locks/lock-delay.test.ts' },
   },
   'sighting-per-wait': {
     rule: 'A process remembers what it has seen of other sessions after its own wait has ended',
@@ -157,7 +157,7 @@ export const death: Rules = {
         `,
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/short-waits.test.ts' },
+    shownBy: { test: 'test/standalone/locks/short-waits.test.ts' },
   },
   'close-leaves-dead-entry': {
     rule: 'and then removes its entry',
@@ -165,7 +165,7 @@ export const death: Rules = {
     file: 'src/primitives/lock/recovery.ts',
     find: 'suspects.some(deaths.isDead)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/recovery-at-close.test.ts' },
+    shownBy: { test: 'test/standalone/client/recovery-at-close.test.ts' },
   },
   'silence-without-read': {
     rule: 'A process reports silence only after a read has confirmed it',
@@ -173,7 +173,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: 'if (this.#view.synced) await this.#read(signal);',
     replace: 'this.#checkSilence(this.#view.state()?.lease, deps.clock.now(), undefined);',
-    shownBy: { test: 'test/standalone/virtual/silent-waits.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/silent-waits.test.ts' },
   },
   'dead-for-good': {
     rule: 'It remembers a death until an hour after the lock-delay has ended; then the session is observed again',
@@ -182,7 +182,7 @@ export const death: Rules = {
     file: 'src/session/liveness/death-detector.ts',
     find: 'countedFor < FORGOTTEN_AFTER_MS',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'holders-observed-only': {
     rule: 'Each waiter observes the holders, and the three waiting processes before it',
@@ -190,7 +190,7 @@ export const death: Rules = {
     file: 'src/primitives/lock/wait-monitor.ts',
     find: 'const waiters = isStalled',
     replace: 'const waiters = false',
-    shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/many-deaths.test.ts' },
   },
   'nearest-waiters-observed-only': {
     rule: 'have not renewed for 1.3 renewal intervals, the waiter observes the whole queue',
@@ -198,7 +198,7 @@ export const death: Rules = {
     file: 'src/primitives/lock/wait-monitor.ts',
     find: 'overdueInMs === 0',
     replace: 'nearest.every(deaths.isDead)',
-    shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/many-deaths.test.ts' },
   },
   'observation-waits-for-long-ttl': {
     rule: 'that delay is at most 3 s for observing other waiters',
@@ -206,7 +206,7 @@ export const death: Rules = {
     file: 'src/primitives/lock/observed-entries.ts',
     find: 'Math.min(delay, MAX_WAITER_DELAY_MS)',
     replace: 'delay',
-    shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/many-deaths.test.ts' },
   },
   'outage-widens-observation': {
     rule: 'It does not do so if its own renewal is late too',
@@ -214,7 +214,7 @@ export const death: Rules = {
     file: 'src/primitives/lock/wait-monitor.ts',
     find: '&& !this.#attempt.session.isRenewalLate',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/many-deaths.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/many-deaths.test.ts' },
   },
   'revoke-any-lease': {
     rule: 'Nobody revokes a Lease without the role `session`',
@@ -223,7 +223,7 @@ export const death: Rules = {
     file: 'src/session/liveness/watched-session.ts',
     find: '!isSession(lease)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'blank-session-is-left': {
     rule: 'The revoker deletes a revoked session',
@@ -231,6 +231,6 @@ export const death: Rules = {
     file: 'src/session/liveness/death-detector.ts',
     find: 'void => this.#deleteLater(lease, keepFor)',
     replace: 'void => undefined',
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/death.test.ts' },
   },
 };

@@ -8,7 +8,7 @@ export const doubt: Rules = {
     file: 'src/kube/transport/response.ts',
     find: 'status >= 400 && status < 500 && isStatus',
     replace: 'status >= 400 && isStatus',
-    shownBy: { test: 'test/standalone/unit/kube.test.ts' },
+    shownBy: { test: 'test/standalone/transport/responses.test.ts' },
   },
   'unknown-release-is-done': {
     rule: 'is unknown / The client reads again to learn the outcome',
@@ -31,7 +31,7 @@ export const doubt: Rules = {
     file: 'src/kube/transport/response.ts',
     find: 'status === 429 || (status >= 400 && status < 500 && isStatus)',
     replace: 'status >= 400 && status < 500',
-    shownBy: { test: 'test/standalone/unit/kube.test.ts' },
+    shownBy: { test: 'test/standalone/transport/responses.test.ts' },
   },
   'another-lease-is-an-answer': {
     rule: 'Only a Lease of the requested name means "done"',
@@ -66,7 +66,7 @@ export const doubt: Rules = {
     file: 'src/session/session.ts',
     find: 'const MAX_ABANDONED = 256;',
     replace: 'const MAX_ABANDONED = 1e9;',
-    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
+    shownBy: { test: 'test/standalone/locks/writes-in-doubt.test.ts' },
   },
   'create-sent-again': {
     rule: 'The transport never repeats a write whose outcome is unknown',
@@ -85,7 +85,7 @@ export const doubt: Rules = {
     file: 'src/kube/transport/transport.ts',
     find: "request.method === 'GET' && isStaleSocket(outcome)",
     replace: 'isStaleSocket(outcome)',
-    shownBy: { test: 'test/standalone/unit/transport.test.ts' },
+    shownBy: { test: 'test/standalone/transport/transport.test.ts' },
   },
   'renewal-tried-again-at-once': {
     rule: 'After a failure the client backs off',
@@ -131,7 +131,7 @@ export const doubt: Rules = {
         if (!owner?.valid) owner?.abandonIfFinished(entry.id);
       }
     `,
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'no-challenge': {
     rule: "A waiter behind a live holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
@@ -140,7 +140,7 @@ export const doubt: Rules = {
     file: 'src/primitives/lock/wait-monitor.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'challenge-by-the-first-only': {
     rule: '2 TTL later for each live waiter before it',
@@ -148,7 +148,7 @@ export const doubt: Rules = {
     file: 'src/primitives/lock/wait-monitor.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: 'if (index < OBSERVED_WAITERS) this.#challenge(found.record, living.length);',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'challenge-unanswered': {
     rule: 'At its next renewal the owner abandons the attempt unless it is current',
@@ -157,7 +157,7 @@ export const doubt: Rules = {
     file: 'src/session/session.ts',
     find: 'if (challenged !== undefined) this.#respondToChallenge(challenged);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'challenge-voids-current': {
     rule: 'the owner abandons the attempt unless it is current',
@@ -173,7 +173,7 @@ export const doubt: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'grant.attempt.onChallenge = () => void this.#reread();',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+    shownBy: { test: 'test/standalone/repair/release-by-force.test.ts' },
   },
   'challenge-of-the-next-attempt': {
     rule: 'the owner abandons the attempt unless it is current',
@@ -182,6 +182,6 @@ export const doubt: Rules = {
     file: 'src/session/session.ts',
     find: 'count <= this.#allocated',
     replace: 'count <= this.#allocated + 1',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
 };

@@ -8,7 +8,7 @@ export const elections: Rules = {
     file: 'src/protocol/election-lease.ts',
     find: 'role === undefined',
     replace: "role !== 'session'",
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'resign-whoever-leads': {
     rule: "nor another's `holderIdentity`",
@@ -17,7 +17,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: "if (!this.#isMine(lease)) return { result: 'released' };",
     replace: "if (!lease.spec?.holderIdentity) return { result: 'released' };",
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'take-over-the-latest-version': {
     rule: 'or takes it by compare-and-swap',
@@ -50,7 +50,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/campaign.ts',
     find: 'freeAt, deletedTermEndsAt)',
     replace: 'freeAt)',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-ignored': {
     rule: 'A candidate stops waiting for exactly that term',
@@ -58,7 +58,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/deleted-term.ts',
     find: '|| hasEnded',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-of-any-term': {
     rule: 'A candidate stops waiting for exactly that term',
@@ -66,7 +66,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/deleted-term.ts',
     find: '&& last.since === since',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-while-working': {
     rule: 'only when the work of `run` has ended',
@@ -74,7 +74,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term.ts',
     find: 'this.#scope.hasStarted && this.#clock.now()',
     replace: 'this.#clock.now()',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-before-responses-expire': {
     rule: 'only when the work of `run` has ended',
@@ -82,7 +82,7 @@ export const elections: Rules = {
     file: 'src/sidecar/leader-server.ts',
     find: 'if (this.#responsesValidForMs > 0)',
     replace: 'if (false)',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-over-a-leader': {
     rule: 'or into a free Lease that has replaced its own',
@@ -90,7 +90,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/end-notice.ts',
     find: 'isElection && isFree(lease)',
     replace: 'isElection',
-    shownBy: { test: 'test/standalone/virtual/deleted-election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'candidate-does-not-wait': {
     rule: 'after it has seen no renewal for the longer `leaseDuration`',
@@ -114,7 +114,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/observe.ts',
     find: "${renewTime ?? ''}`",
     replace: "${renewTime ?? ''} ${lease.metadata.resourceVersion ?? ''}`",
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'new-term-is-no-renewal': {
     rule: 'A change of `leaseTransitions` counts as a renewal',
@@ -123,7 +123,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/observe.ts',
     find: '${String(leaseTransitions)}',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/frozen-date.test.ts' },
   },
   'candidate-trusts-stated-duration': {
     rule: 'the longer `leaseDuration`, its own or the stated one',
@@ -132,7 +132,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/campaign.ts',
     find: 'since + Math.max(stated, leaseDuration)',
     replace: 'since + (stated || leaseDuration)',
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'lost-take-over-from-sight': {
     rule: 'relies on its term until `sentAt` + `renewDeadline`',
@@ -141,7 +141,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/campaign.ts',
     find: 'isOver ? undefined : { lease, sentAt }',
     replace: '{ lease, sentAt: context.deps.clock.now() }',
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'term-recognised-by-identity': {
     rule: 'relies on its term until `sentAt` + `renewDeadline`',
@@ -168,7 +168,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/options.ts',
     find: 'if (leaseDuration <= renewDeadline)',
     replace: 'if (false)',
-    shownBy: { test: 'test/standalone/unit/values.test.ts' },
+    shownBy: { test: 'test/standalone/client/names-durations-and-errors.test.ts' },
   },
   'term-ignores-acquire-time': {
     rule: 'The leader knows its term by `uid`, `holderIdentity` and `acquireTime`',
@@ -176,7 +176,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: 'isMine: (read) => this.#isMine(read)',
     replace: 'isMine: (read) => read.spec?.holderIdentity === settings.identity',
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'term-ignores-holder': {
     rule: 'The leader knows its term by `uid`, `holderIdentity` and `acquireTime`',
@@ -184,7 +184,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: 'isMine: (read) => this.#isMine(read) &&',
     replace: 'isMine: (read) =>',
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'resigned-term-goes-on': {
     rule: '`holderIdentity` becomes empty, `leaseDurationSeconds` becomes 1',
@@ -211,7 +211,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: 'sentAt === undefined || resignRequest(lease)',
     replace: 'lease.spec?.holderIdentity !== this.#candidate.settings.identity',
-    shownBy: { test: 'test/standalone/virtual/former-leader.test.ts' },
+    shownBy: { test: 'test/standalone/elections/former-leader.test.ts' },
   },
   'request-to-resign-ignored': {
     rule: 'At its next renewal the leader stops its work',
@@ -219,7 +219,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: 'if (request) owner.onRequest(request);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resign.test.ts' },
   },
   'resigned-before-its-work-ends': {
     rule: 'renews until that has ended, and releases the Lease',
@@ -230,7 +230,7 @@ export const elections: Rules = {
       await this.resign();
     `,
     replace: 'await this.resign();',
-    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resign.test.ts' },
   },
   'any-request-to-resign': {
     rule: 'A request for another term does not count',
@@ -238,7 +238,7 @@ export const elections: Rules = {
     file: 'src/protocol/election-lease.ts',
     find: 'annotations[RESIGN_ANNOTATION] !== termOf(lease)',
     replace: 'annotations[RESIGN_ANNOTATION] === undefined',
-    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resign.test.ts' },
   },
   'value-of-whoever-led': {
     rule: 'count only if `leasehold.dev/term` names the present term',
@@ -246,7 +246,7 @@ export const elections: Rules = {
     file: 'src/protocol/election-lease.ts',
     find: '|| annotations[TERM_ANNOTATION] !== exactTermOf(lease)',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/published.test.ts' },
+    shownBy: { test: 'test/standalone/elections/published-value.test.ts' },
   },
   'better-candidate-does-not-ask': {
     rule: 'A candidate asks a leader of lower priority to resign',
@@ -254,7 +254,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/preemption.ts',
     find: 'priority >= this.#self.priority',
     replace: 'priority > this.#self.priority - 2',
-    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+    shownBy: { test: 'test/standalone/elections/priorities.test.ts' },
   },
   'preempts-at-once': {
     rule: 'after `preemptAfter`. For that whole time, the term must have been the same',
@@ -262,7 +262,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/preemption.ts',
     find: 'Math.max(this.#since, mayLeadFrom) + this.#settings.preemptAfter',
     replace: 'mayLeadFrom',
-    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+    shownBy: { test: 'test/standalone/elections/priorities.test.ts' },
   },
   'leader-without-a-priority-is-asked': {
     rule: 'It does not ask a leader without a priority',
@@ -271,7 +271,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/preemption.ts',
     find: 'priority === undefined ||',
     replace: 'priority !== undefined &&',
-    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+    shownBy: { test: 'test/standalone/elections/priorities.test.ts' },
   },
   'leaves-it-to-a-better-one-for-ever': {
     rule: 'If a candidate of even higher priority is listed, it first waits for two `retryPeriod`',
@@ -279,7 +279,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/preemption.ts',
     find: '!this.#hasDeferred && (await this.#isHigherPriorityListed())',
     replace: 'await this.#isHigherPriorityListed()',
-    shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
+    shownBy: { test: 'test/standalone/elections/priorities.test.ts' },
   },
   'sick-candidate-leads': {
     rule: 'An unhealthy process does not take the Lease',
@@ -287,7 +287,7 @@ export const elections: Rules = {
     file: 'src/primitives/election/local-candidate.ts',
     find: 'this.#isChecked ? this.#healthySince : undefined',
     replace: 'this.#isChecked ? (this.#healthySince ?? this.#now) : undefined',
-    shownBy: { test: 'test/standalone/virtual/health.test.ts' },
+    shownBy: { test: 'test/standalone/elections/health-check.test.ts' },
   },
   'sick-leader-goes-on': {
     rule: 'If the work has not ended after a `renewDeadline`, the term is lost',
@@ -295,6 +295,6 @@ export const elections: Rules = {
     file: 'src/primitives/election/term.ts',
     find: 'void this.lease.end();',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/health.test.ts' },
+    shownBy: { test: 'test/standalone/elections/health-check.test.ts' },
   },
 };

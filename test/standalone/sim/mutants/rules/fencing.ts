@@ -47,7 +47,7 @@ export const fencing: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'this.valid && this.#turns < MAX_TURNS',
     replace: 'this.valid && this.#turns < MAX_TURNS * 16n',
-    shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
+    shownBy: { test: 'test/standalone/locks/cohort.test.ts' },
   },
   'term-fence-by-transitions': {
     rule: 'The token of an election is the version of the write that won it × 65,536',
@@ -56,7 +56,7 @@ export const fencing: Rules = {
     file: 'src/primitives/election/term.ts',
     find: 'versionOf(won.lease)',
     replace: 'BigInt(won.lease.spec?.leaseTransitions ?? 0)',
-    shownBy: { test: 'test/standalone/virtual/election.test.ts' },
+    shownBy: { test: 'test/standalone/elections/election.test.ts' },
   },
   'holder-ignores-session': {
     rule: 'It relies on the lock only while / its session is valid by its own clock',
@@ -150,7 +150,7 @@ export const fencing: Rules = {
     file: 'src/kube/lease/watch-modes.ts',
     find: "{ query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
+    shownBy: { test: 'test/standalone/watches/watch-dialects.test.ts' },
   },
   'reads-do-not-stand-in': {
     rule: 'the client reads the Lease every 2 to 15 s until the watch has caught up',
@@ -158,6 +158,6 @@ export const fencing: Rules = {
     file: 'src/kube/lease/fallback-poller.ts',
     find: 'const MAX_WATCH_LAG_MS = 2_000;',
     replace: 'const MAX_WATCH_LAG_MS = 1e12;',
-    shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
+    shownBy: { test: 'test/standalone/watches/watch-dialects.test.ts' },
   },
 };

@@ -15,7 +15,7 @@ export const groups: Rules = {
     file: 'src/primitives/group/neighbors.ts',
     find: '|| sessions.ownerOf(own)?.isRenewalLate',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/dead-neighbors.test.ts' },
+    shownBy: { test: 'test/standalone/shards/dead-neighbors.test.ts' },
   },
   'members-of-before-stay': {
     rule: "If the record's version goes back (a restore of etcd), it challenges the members",
@@ -24,7 +24,7 @@ export const groups: Rules = {
     file: 'src/primitives/group/neighbors.ts',
     find: 'view.version < this.#version',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/group.test.ts' },
+    shownBy: { test: 'test/standalone/shards/group.test.ts' },
   },
   'shard-given-up-at-once': {
     rule: 'The present owner works until somebody waits',
@@ -32,7 +32,7 @@ export const groups: Rules = {
     file: 'src/primitives/shards/shard-worker.ts',
     find: 'if (!this.isOwner && !isMember) {',
     replace: 'if (!this.#moving) {',
-    shownBy: { test: 'test/standalone/virtual/shards.test.ts' },
+    shownBy: { test: 'test/standalone/shards/shards.test.ts' },
   },
   'shard-given-up-before-its-work-ends': {
     rule: 'releases the lock when its work has ended',
@@ -50,7 +50,7 @@ export const groups: Rules = {
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'const RENEWALS_FOR_PROOF = 3;',
     replace: 'const RENEWALS_FOR_PROOF = 0;',
-    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/deadlock.test.ts' },
   },
   'deadlock-of-what-is-not-awaited': {
     rule: 'waits that keep their holds, and so none of kind `inside`',
@@ -59,7 +59,7 @@ export const groups: Rules = {
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: "other.kind !== 'inside' && !isLater(other)",
     replace: '!isLater(other)',
-    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/deadlock.test.ts' },
   },
   'deadlock-ends-all-waits': {
     rule: 'One failed wait is enough to break a cycle',
@@ -67,6 +67,6 @@ export const groups: Rules = {
     file: 'src/primitives/lock/deadlock-watch.ts',
     find: 'compare(locks, other, wait) > 0',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/deadlock.test.ts' },
   },
 };

@@ -3,8 +3,8 @@ import type { Rules } from '../mutant.ts';
 const CONTROLLER = 'src/operator/controllers/pod-locks';
 const PROTOCOL = 'src/protocol/pod-lock';
 
-const HOLD_TESTS = { test: 'test/standalone/virtual/job-locks.test.ts' };
-const TIMEOUT_TESTS = { test: 'test/standalone/virtual/job-timeouts.test.ts' };
+const HOLD_TESTS = { test: 'test/standalone/pod-locks/job-locks.test.ts' };
+const TIMEOUT_TESTS = { test: 'test/standalone/pod-locks/job-max-wait.test.ts' };
 
 export const jobLocks: Rules = {
   'job-entry-ends-with-pod': {

@@ -9,7 +9,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/connection.ts',
     find: 'this.#owner.ownsAll(partitionMask)',
     replace: 'this.#owner.ownsAll(0)',
-    shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/connection.test.ts' },
   },
   'server-answers-after-its-release': {
     rule: 'The owner stops responding. / Then it releases the lock',
@@ -30,7 +30,7 @@ export const lockServers: Rules = {
         `,
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/server-deletion.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/deletion.test.ts' },
   },
   'server-begin-forgets-the-names': {
     rule: 'keeps the names on the list, each with any lock',
@@ -38,7 +38,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-term.ts',
     find: 'clients: stored?.clients && withAnyLock(stored.clients.keys()),',
     replace: 'clients: new Map(),',
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-serves-unnamed-clients': {
     rule: 'The Lease names a client before the server handles its first request for a lock',
@@ -47,7 +47,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/admission.ts',
     find: 'if (this.#registry.add(client)) {',
     replace: 'if (this.#registry.add(client) || this.#registry) {',
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-lets-some-messages-pass': {
     rule: 'Later messages of that client wait, too',
@@ -56,7 +56,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/admission.ts',
     find: 'if (waiting) {',
     replace: 'if (waiting && requestsLocks(message)) {',
-    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/full-memory.test.ts' },
   },
   'server-ignores-the-list-under-way': {
     rule: 'Until a new list is confirmed, only clients on both lists count as listed',
@@ -65,7 +65,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/client-registry.ts',
     find: '!this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client)',
     replace: 'true',
-    shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/client-registry.test.ts' },
   },
   'server-lists-only-who-waits': {
     rule: 'A name leaves the list when the server has forgotten the client',
@@ -73,7 +73,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/client-registry.ts',
     find: 'new Map(this.#clients) : undefined',
     replace: 'new Map([...this.#waiting].map((name) => [name, ANY_LOCK])) : undefined',
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-takes-quiet-clients-for-named': {
     rule: 'Then it must be listed again before its next request',
@@ -82,7 +82,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/client-registry.ts',
     find: 'clientLocks !== undefined && clientLocks.held === undefined',
     replace: 'clientLocks !== undefined',
-    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/quiet-clients.test.ts' },
   },
   'server-lists-what-quiet-clients-hold': {
     rule: 'those that it holds or waits for',
@@ -94,7 +94,7 @@ export const lockServers: Rules = {
       const held = entries.filter(({ holds }) => holds);
       return new Set(held.map(({ lock }) => hashOf(lock.name)));
     `,
-    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/quiet-clients.test.ts' },
   },
   'server-takes-missing-clients-for-quiet': {
     rule: 'No client counts as idle during a recovery',
@@ -103,7 +103,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/admission.ts',
     find: 'if (this.#checkedAt === undefined) return;',
     replace: 'this.#checkedAt ??= clock.now();',
-    shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/quiet-clients.test.ts' },
   },
   'server-takes-the-list-for-removed': {
     rule: 'It serves unlisted clients when that is confirmed',
@@ -115,7 +115,7 @@ export const lockServers: Rules = {
       if (this.#inFlight && !this.#inFlight.names) return true;
       if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;
     `,
-    shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/client-registry.test.ts' },
   },
   'server-leaves-the-list-of-others': {
     rule: 'A server removes a list / that others have edited',
@@ -123,7 +123,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-term.ts',
     find: 'isOwn ? next : { ...stored, clients: undefined }',
     replace: 'isOwn ? next : stored',
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-lists-whom-it-knows': {
     rule: 'If it does not know all clients itself / it writes no list',
@@ -132,7 +132,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'if (this.isRecovering && !this.#recovery) return undefined;',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-epoch-by-clock': {
     rule: 'Before its first response it writes a higher epoch into the Lease of the partition',
@@ -141,7 +141,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-term.ts',
     find: 'Math.max((stored?.epoch ?? 0) + 1, epoch)',
     replace: 'Math.max(1, epoch)',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-keeps-what-is-left-out': {
     rule: 'The server frees what the hello leaves out',
@@ -153,7 +153,7 @@ export const lockServers: Rules = {
       touched.add(entry.lock);
     `,
     replace: 'touched.add(entry.lock);',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-reads-old-connections': {
     rule: 'it reads nothing more from the earlier one',
@@ -162,7 +162,7 @@ export const lockServers: Rules = {
     find: 'client?.connection === connection ? client : undefined',
     replace: 'client',
     also: [{ find: 'known?.connection?.destroy();', replace: '' }],
-    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/full-memory.test.ts' },
   },
   'server-accepts-claims-at-any-time': {
     rule: 'It accepts a hold that it does not know only during its recovery',
@@ -170,7 +170,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'this.#mayClaim(client, claim.lock) &&',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-validity-from-answer': {
     rule: '`sentAt` is when it sent the last acknowledged message',
@@ -179,7 +179,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'sentAt + VALIDITY_FRACTION * this.connection.ttl',
     replace: 'this.clock.now() + VALIDITY_FRACTION * this.connection.ttl',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-hold-without-session': {
     rule: "All holds also need the client's session to be valid",
@@ -188,7 +188,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'Math.min(this.#validUntil, this.service.sessionValidUntil)',
     replace: 'this.#validUntil',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-validity-by-timer': {
     rule: 'The client relies on its holds in a partition until `sentAt` + 80 % of it',
@@ -197,7 +197,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'if (this.clock.now() < this.validUntil) return true;',
     replace: 'if (this.#validUntil > 0) return true;',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-grant-that-was-taken': {
     rule: 'A grant that is revoked before the client relies on it does not count',
@@ -205,7 +205,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: "attempt?.state !== 'waits' && attempt?.state !== 'granted'",
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-forgets-too-early': {
     rule: 'The server forgets a client, and frees its locks, when it has read nothing from it for the longest TTL',
@@ -213,7 +213,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-host.ts',
     find: 'now - client.lastMessageAt >= this.#options.ttl',
     replace: 'now - client.lastMessageAt >= this.#options.ttl / 2',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-promise-forgotten': {
     rule: 'for the longest TTL that any owner of the partition has promised',
@@ -222,7 +222,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-term.ts',
     find: 'ttl: mayRely ? found.ttl : this.#ttl',
     replace: 'ttl: this.#ttl',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-takes-missing-for-dead': {
     rule: 'A missing session and a closed connection prove nothing',
@@ -230,7 +230,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/serve.ts',
     find: 'const WATCH_TTL_SECONDS = 3_600;',
     replace: 'const WATCH_TTL_SECONDS = 0;',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-grants-before-recovery': {
     rule: 'A new owner grants nothing until the longest TTL that any owner has promised has passed',
@@ -239,7 +239,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-host.ts',
     find: 'clock.schedule(recoverFor,',
     replace: 'clock.schedule(0,',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-waits-for-no-holder': {
     rule: 'The recovery ends earlier when every client on the list has sent a hello or a goodbye, or is proven dead',
@@ -247,7 +247,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/recovery-state.ts',
     find: 'if (clientLocks.held?.size === 0) continue;',
     replace: 'continue;',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-believes-the-first-claim': {
     rule: 'If claims contradict each other, the later grants count',
@@ -255,7 +255,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'mayHold({ holders: later }, mode, weight, of)',
     replace: 'mayHold(lock, mode, weight, of)',
-    shownBy: { test: 'test/standalone/unit/server-partition.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/partition.test.ts' },
   },
   'server-shares-the-fence-of-the-writer': {
     rule: 'A downgrade gives the holder a new token',
@@ -265,7 +265,7 @@ export const lockServers: Rules = {
     find: `entry.mode = 'shared';
     this.#assignToken(entry);`,
     replace: "entry.mode = 'shared';",
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-believes-a-missing-list': {
     rule: 'or without that Lease, the clients are unknown',
@@ -274,7 +274,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-term.ts',
     find: 'written, before?.clients)',
     replace: 'written, before ? before.clients : new Map())',
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-names-no-waiting-clients': {
     rule: 'The Lease names a client before the server handles its first request for a lock',
@@ -283,7 +283,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/admission.ts',
     find: 'message.holds.length + message.waits.length > 0',
     replace: 'message.holds.length > 0',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-answers-while-it-hands-over': {
     rule: 'The owner stops responding',
@@ -295,7 +295,7 @@ export const lockServers: Rules = {
     also: [
       { find: 'clients && withIdle(clients, named));', replace: 'clients); host.end(partition);' },
     ],
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-lists-no-waits': {
     rule: 'Then it writes which locks each client holds or waits for',
@@ -304,7 +304,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'waited: hashes(false)',
     replace: 'waited: new Set()',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-lists-whom-it-has-heard': {
     rule: 'Clients that have still not reported stay on the list',
@@ -313,7 +313,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'new Map(this.#recovery?.clients)',
     replace: 'new Map()',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-writes-over-later-lists': {
     rule: 'a late write fails by its version',
@@ -330,7 +330,7 @@ export const lockServers: Rules = {
       const write = () => api.patch(this.#name, { metadata: { uid, annotations } });
       return { write, done }; }); }
     `,
-    shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/crash.test.ts' },
   },
   'server-drops-what-it-may-not-say': {
     rule: 'If not, it closes that connection',
@@ -341,7 +341,7 @@ export const lockServers: Rules = {
       return;
     `,
     replace: 'return;',
-    shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/connection.test.ts' },
   },
   'server-takes-any-hello': {
     rule: 'It names the epoch, and counts for no other',
@@ -350,7 +350,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-host.ts',
     find: 'if (epoch !== partition.epoch) return;',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/full-memory.test.ts' },
   },
   'served-hello-with-business-only': {
     rule: 'So a client sends a hello even if it has no locks in that partition any more',
@@ -363,7 +363,7 @@ export const lockServers: Rules = {
       this.#cancelReleaseTimeout = undefined;
       if ([...this.#inState('waits', 'granted', 'holds')].length > 0) this.#sendHello(connection);
     `,
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-repeats-no-grant': {
     rule: 'It repeats a grant for which the client still waits',
@@ -372,7 +372,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'this.#sendGrant(known);',
     replace: ';',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-counts-parts-of-a-hello': {
     rule: 'which count when the last one has been read',
@@ -381,7 +381,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-host.ts',
     find: 'if (!isLast) {',
     replace: 'if (false) {',
-    shownBy: { test: 'test/standalone/virtual/lock-server-clients.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/clients.test.ts' },
   },
   'served-by-any-server': {
     rule: 'It extends no others',
@@ -397,7 +397,7 @@ export const lockServers: Rules = {
         replace: '!this.#isHelloAcked',
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-by-the-last-owner': {
     rule: 'A client ignores grants and losses that come on another connection',
@@ -406,7 +406,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/service.ts',
     find: 'if (partitionClient?.connection === connection) partitionClient.handleMessage(message);',
     replace: 'partitionClient?.handleMessage(message);',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-grant-without-validity': {
     rule: 'the client first waits for the response to a heartbeat',
@@ -420,7 +420,7 @@ export const lockServers: Rules = {
         this.#deliverGrant(attempt);
       }
     `,
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-hold-comes-back': {
     rule: 'A hold that has expired stays lost',
@@ -431,7 +431,7 @@ export const lockServers: Rules = {
       this.#abortHold(attempt, 'no lock server has confirmed in time that the lock is still held');
     }`,
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-lost-hold-freed-at-once': {
     rule: 'The client frees it only after a **grace period**',
@@ -439,7 +439,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'if (hold) this.#gracePeriods.start(',
     replace: 'if (!hold) this.#gracePeriods.start(',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'served-hello-during-grace-period': {
     rule: 'it postpones its hello for that partition',
@@ -447,7 +447,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'if (this.#hasStopping) {',
     replace: 'if (false) {',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'served-goodbye-during-grace-period': {
     rule: 'After the loss of its session it postpones its goodbye',
@@ -456,7 +456,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/service.ts',
     find: 'await Promise.all(gracePeriods);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'served-revocation-ends-earlier-grace-periods': {
     rule: "Holds of the client's earlier sessions keep theirs",
@@ -464,7 +464,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/client/partition-client.ts',
     find: 'ofSession.has(hold.entry) &&',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'served-goodbye-too-early': {
     rule: 'a goodbye, which the client sends when it has dropped everything',
@@ -475,7 +475,7 @@ export const lockServers: Rules = {
       this.#isClosed = true;
       for (const connection of this.#connections.values()) connection.send(['bye']);
     `,
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-takes-closed-for-dead': {
     rule: 'a closed connection prove nothing',
@@ -483,7 +483,7 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition-host.ts',
     find: 'client.connection = undefined;',
     replace: 'this.#forget(client);',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'server-gives-new-tickets': {
     rule: 'It keeps the ticket whoever owns the partition',
@@ -491,6 +491,6 @@ export const lockServers: Rules = {
     file: 'src/lock-server/server/partition.ts',
     find: 'epoch === 0 || epoch > this.epoch',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
 };

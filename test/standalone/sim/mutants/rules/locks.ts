@@ -16,7 +16,7 @@ export const locks: Rules = {
     file: 'src/kube/lease/quota-lag.ts',
     find: 'now - this.#firstRejectedAt < MAX_LAG_MS',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/quota-lag.test.ts' },
+    shownBy: { test: 'test/standalone/admission/quota-lag.test.ts' },
   },
   'quota-full-despite-creates': {
     rule: 'gives up only when the quota has rejected all of its CREATEs for 5 s',
@@ -24,7 +24,7 @@ export const locks: Rules = {
     file: 'src/kube/lease/quota-aware-create.ts',
     find: "if (created.kind === 'done') quotaLag.onCreated();",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/quota-lag.test.ts' },
+    shownBy: { test: 'test/standalone/admission/quota-lag.test.ts' },
   },
   'newer-version-dropped': {
     rule: 'Clients wait for entries of a newer version, and never change them',
@@ -33,7 +33,7 @@ export const locks: Rules = {
     file: 'src/protocol/settle.ts',
     find: '(entry.version <= FORMAT_VERSION && isDead(entry))',
     replace: 'entry.version > FORMAT_VERSION || isDead(entry)',
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'queue-by-id': {
     rule: 'The queue is sorted by `seen`, then attempt id',
@@ -50,7 +50,7 @@ export const locks: Rules = {
     file: 'src/protocol/record.ts',
     find: "(role !== 'lock' && (role !== undefined || entries === 0)) || lease.spec?.strategy",
     replace: "role === 'session'",
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'unreadable-holder-ignored': {
     rule: 'An unreadable holder entry blocks the lock until somebody removes it',
@@ -66,7 +66,7 @@ export const locks: Rules = {
         replace: 'undefined',
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'unreadable-queue-blocks': {
     rule: 'Clients ignore an unreadable queue entry',
@@ -74,7 +74,7 @@ export const locks: Rules = {
     file: 'src/protocol/settle.ts',
     find: 'record.unreadableHolders.length > 0',
     replace: 'record.unreadableHolders.length + record.unreadableQueue.length > 0',
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'grant-by-session': {
     rule: 'has its attempt id, session and `uid` as a holder',
@@ -101,7 +101,7 @@ export const locks: Rules = {
     file: 'src/kube/lease/wait-poller.ts',
     find: 'lease.read(SENTINEL_LANE);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/record.test.ts' },
+    shownBy: { test: 'test/standalone/locks/record.test.ts' },
   },
   'dead-are-kept': {
     rule: 'It removes holders and waiters that are dead, abandoned or leaving',
@@ -142,7 +142,7 @@ export const locks: Rules = {
     file: 'src/protocol/settle.ts',
     find: '|| record.hasFinalizers === true',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/finalizers.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/finalizers.test.ts' },
   },
   'delete-the-latest-version': {
     rule: 'The client writes the result by compare-and-swap: a PUT or DELETE with `uid` and `resourceVersion`',
@@ -199,7 +199,7 @@ export const locks: Rules = {
     file: 'src/protocol/release-plan.ts',
     find: 'const MAX_REJECTIONS = 2;',
     replace: 'const MAX_REJECTIONS = 1e9;',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'withdrawal-removes-holder': {
     rule: 'A merge patch removes the queue entry, and never a holder entry',
@@ -209,7 +209,7 @@ export const locks: Rules = {
     find: 'annotations: { [QUEUE_PREFIX + attempt.id]: null }',
     replace:
       'annotations: { [QUEUE_PREFIX + attempt.id]: null, [HOLDER_PREFIX + attempt.id]: null }',
-    shownBy: { test: 'test/standalone/virtual/full-queue.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/full-queue.test.ts' },
   },
   'cancel-ignores-grant': {
     rule: 'If the response shows that it was granted meanwhile, the client releases it',
@@ -218,7 +218,7 @@ export const locks: Rules = {
     file: 'src/primitives/lock/acquisition.ts',
     find: 'joinedUid !== undefined || this.#attempt.doubtful',
     replace: 'joinedUid === undefined && this.#attempt.doubtful',
-    shownBy: { test: 'test/standalone/virtual/cancel.test.ts' },
+    shownBy: { test: 'test/standalone/locks/cancel.test.ts' },
   },
   'free-lock-is-not-settled': {
     rule: 'has no holder, or a dead or abandoned one',
@@ -227,7 +227,7 @@ export const locks: Rules = {
     find: 'const freed = record.holders.length === 0 ||',
     replace: 'const freed =',
     also: [{ find: 'settlement.granted.length > 0;', replace: 'record.holders.length > 0;' }],
-    shownBy: { test: 'test/standalone/virtual/guarded.test.ts' },
+    shownBy: { test: 'test/standalone/admission/guard-denials.test.ts' },
   },
   'try-does-not-settle': {
     rule: 'has no holder, or a dead or abandoned one',
@@ -235,7 +235,7 @@ export const locks: Rules = {
     file: 'src/primitives/lock/try-once.ts',
     find: "if (settlement.action === 'none') return { result: 'taken' };",
     replace: "if (record.holders.length > 0) return { result: 'taken' };",
-    shownBy: { test: 'test/standalone/virtual/death.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/death.test.ts' },
   },
   'release-leaves-its-queue-entry': {
     rule: 'the holder removes that entry by a patch, too',
@@ -246,7 +246,7 @@ export const locks: Rules = {
       [HOLDER_PREFIX + attempt.id]: null,
     `,
     replace: '[HOLDER_PREFIX + attempt.id]: null,',
-    shownBy: { test: 'test/standalone/virtual/cancel.test.ts' },
+    shownBy: { test: 'test/standalone/locks/cancel.test.ts' },
   },
   'handover-ignores-entries': {
     rule: 'every annotation that it changes',
@@ -254,7 +254,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: 'new Set([...changed, ',
     replace: 'new Set([',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'handover-ignores-pause': {
     rule: 'the permits',
@@ -262,7 +262,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: '...changed, PERMITS_ANNOTATION,',
     replace: '...changed,',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'handover-ignores-spec': {
     rule: 'the `spec`',
@@ -270,7 +270,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: "test('/spec', spec),",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'handover-ignores-labels': {
     rule: 'the labels',
@@ -278,7 +278,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: "test('/metadata/labels', metadata.labels),",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'handover-ignores-uid': {
     rule: 'tests the `uid`',
@@ -286,7 +286,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: "test('/metadata/uid', record.uid),",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'handover-by-any-holder': {
     rule: 'A sole exclusive holder',
@@ -294,7 +294,7 @@ export const locks: Rules = {
     file: 'src/protocol/handover-patch.ts',
     find: "holder?.mode !== 'exclusive' || record.holders.length > 1",
     replace: '!holder',
-    shownBy: { test: 'test/standalone/virtual/handover.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/handover.test.ts' },
   },
   'guard-wants-the-record-empty': {
     rule: 'If it rejects a DELETE for a dead holder, the client removes the entries first',
@@ -302,6 +302,6 @@ export const locks: Rules = {
     file: 'src/kube/lease/write-record.ts',
     find: 'guardRequiresEmpty(outcome.message)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+    shownBy: { test: 'test/standalone/repair/revoke.test.ts' },
   },
 };

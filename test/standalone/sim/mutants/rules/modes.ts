@@ -16,7 +16,7 @@ export const modes: Rules = {
     file: 'src/protocol/mode.ts',
     find: '&& hasSameLimit(other, entry, resized)',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
+    shownBy: { test: 'test/standalone/locks/semaphore.test.ts' },
   },
   'permits-not-counted': {
     rule: 'hold together while their weights add up to that limit at most',
@@ -32,7 +32,7 @@ export const modes: Rules = {
     file: 'src/protocol/mode.ts',
     find: 'resized && resized.stated === of ? resized.limit : (of ?? 0)',
     replace: 'of ?? 0',
-    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resize.test.ts' },
   },
   'rollout-disagrees': {
     rule: 'Entries whose `of` equals `limit` have the same limit, so they share these permits',
@@ -40,7 +40,7 @@ export const modes: Rules = {
     file: 'src/protocol/mode.ts',
     find: 'limitOf(a, resized) === limitOf(b, resized)',
     replace: 'a.of === b.of',
-    shownBy: { test: 'test/standalone/virtual/permits-rollout.test.ts' },
+    shownBy: { test: 'test/standalone/locks/permits-rollout.test.ts' },
   },
   'pause-ignored': {
     rule: 'While the limit is 0, settle grants the lock to no entry of any mode',
@@ -48,7 +48,7 @@ export const modes: Rules = {
     file: 'src/protocol/mode.ts',
     find: 'if (isPausedFor(entry, resized)) return false;',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/lock-pause.test.ts' },
+    shownBy: { test: 'test/standalone/locks/pause.test.ts' },
   },
   'resized-record-is-deleted': {
     rule: 'Settle does not delete an empty record that has this annotation',
@@ -56,7 +56,7 @@ export const modes: Rules = {
     file: 'src/protocol/settle.ts',
     find: 'record.resized !== undefined ||',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resize.test.ts' },
   },
   'many-are-passed': {
     rule: 'Only the first in the queue may be granted, so nobody is overtaken',
@@ -80,7 +80,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/acquisition.ts',
     find: "markIfInDoubt(this.#target, this.#attempt, 'enter', outcome);",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/read-write-lock.test.ts' },
   },
   'downgrade-out-of-the-record': {
     rule: 'The holder writes `mode=shared` into its entry by compare-and-swap',
@@ -89,7 +89,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/own-entry.ts',
     find: 'const annotations = { [HOLDER_PREFIX + id]: text };',
     replace: 'const annotations = { [HOLDER_PREFIX + id]: null };',
-    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/read-write-lock.test.ts' },
   },
   'metadata-patch-without-its-test': {
     rule: "That patch tests the `uid` and the text of the holder's own entry",
@@ -98,7 +98,7 @@ export const modes: Rules = {
     file: 'src/protocol/entry-patch.ts',
     find: 'test(path, holder.text),',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/published-limit.test.ts' },
+    shownBy: { test: 'test/standalone/locks/published-limit.test.ts' },
   },
   'extend-leaves-no-gap': {
     rule: 'Holders leave a common gap / a stream of them can starve a compare-and-swap',
@@ -106,7 +106,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/metadata-batch.ts',
     find: 'slotsMs: 500',
     replace: 'slotsMs: 900',
-    shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/extending-holders.test.ts' },
   },
   'extend-patches-each-hold': {
     rule: 'The holds of one process share a patch',
@@ -114,7 +114,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: 'batch?.patch',
     replace: 'undefined',
-    shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/extending-holders.test.ts' },
   },
   'extend-delays-past-limit': {
     rule: 'A holder skips no cycle if its published limit is less than 3 s away',
@@ -122,7 +122,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: 'MIN_PUBLISHED_LEFT_MS = 3_000',
     replace: 'MIN_PUBLISHED_LEFT_MS = -Infinity',
-    shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/extending-holders.test.ts' },
   },
   'extend-delays-shorter-limit': {
     rule: 'A growing limit waits',
@@ -130,7 +130,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: '!isGrowing ||',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/extending-holders.test.ts' },
+    shownBy: { test: 'test/standalone/crowds/extending-holders.test.ts' },
   },
   'downgraded-still-writes': {
     rule: 'It stops relying on exclusive access before it sends this write',
@@ -138,7 +138,7 @@ export const modes: Rules = {
     file: 'src/primitives/hold/held.ts',
     find: "this.#end('downgrading');",
     replace: 'this.#cancelExpiry();',
-    shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
+    shownBy: { test: 'test/standalone/locks/read-write-lock.test.ts' },
   },
   'disagreement-is-not-told': {
     rule: 'A client fails instead of joining if it and a live entry have different limits',
@@ -147,7 +147,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/spec-conflict.ts',
     find: 'conflictingEntries(record, spec, context.deaths.isDead).length > 0',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
+    shownBy: { test: 'test/standalone/locks/semaphore.test.ts' },
   },
   'cohort-never-gives-way': {
     rule: 'After 16 turns in a row the process lets other waiters go first',
@@ -155,7 +155,7 @@ export const modes: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'if (this.#turns < this.#queueCheckTurn) return true;',
     replace: 'return true;',
-    shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
+    shownBy: { test: 'test/standalone/locks/cohort.test.ts' },
   },
   'waits-reject-before-all-is-given-up': {
     rule: 'A client that closes releases its locks',
@@ -172,7 +172,7 @@ export const modes: Rules = {
     file: 'src/primitives/hold/held.ts',
     find: 'do await this.#work.stop(reason); while (this.#work.isRunning);',
     replace: 'void this.#work.stop(reason);',
-    shownBy: { test: 'test/standalone/virtual/shutdown.test.ts' },
+    shownBy: { test: 'test/standalone/client/close.test.ts' },
   },
   'expired-hold-stays-valid': {
     rule: 'From then on the hold is not valid',
@@ -202,7 +202,7 @@ export const modes: Rules = {
       this.#work.lose(loss, this.#expiresAt);
       void this.#work.scope.ended().then(() => this.release());
     `,
-    shownBy: { test: 'test/standalone/virtual/at-most.test.ts' },
+    shownBy: { test: 'test/standalone/locks/at-most.test.ts' },
   },
   'asked-to-release-goes-on': {
     rule: 'passes the lock to no other caller of its process',
@@ -210,6 +210,6 @@ export const modes: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: '&& !this.isReleaseRequested',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/release-request.test.ts' },
+    shownBy: { test: 'test/standalone/locks/release-request.test.ts' },
   },
 };

@@ -8,7 +8,7 @@ export const operator: Rules = {
     file: 'src/protocol/observed-pod.ts',
     find: '|| !isObservedExit(terminated)',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-takes-any-container': {
     rule: "the kubelet reports the end of the session's container",
@@ -16,7 +16,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'start >= latest.finishedAt) return undefined;',
     replace: 'start >= latest.finishedAt) continue;',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-takes-any-pod': {
     rule: "the kubelet reports the end of the session's container",
@@ -24,7 +24,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: '|| owners[0].uid !== pod.uid',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-ignores-when': {
     rule: 'the session must have begun between the reported start and end',
@@ -32,7 +32,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'startedAt <= start && start < finishedAt',
     replace: 'startedAt <= start || start < finishedAt',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-ignores-a-clock-set-back': {
     rule: 'by the clocks of node and API server',
@@ -41,7 +41,7 @@ export const operator: Rules = {
     file: 'src/protocol/observed-pod.ts',
     find: 'earlier.some(({ finishedAt }) => finishedAt > began)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-trusts-the-node': {
     rule: 'by the clocks of node and API server',
@@ -50,7 +50,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'written <= stored + MAX_AHEAD_MS && written >= stored - latency',
     replace: 'written <= stored + MAX_AHEAD_MS * 1e9 && written >= stored - latency * 1e9',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-forgets-renewals': {
     rule: 'and must not have been renewed since',
@@ -59,7 +59,7 @@ export const operator: Rules = {
     find: 'renewTime >= last + RESOLUTION_MS',
     replace: 'false',
     also: [{ find: 'finishedAt < latest', replace: 'false' }],
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-does-not-wait': {
     rule: 'If the operator missed the report of the termination, the session must also have gone without a renewal for 1.3 renewal intervals',
@@ -68,7 +68,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'left < 0',
     replace: 'left < Infinity',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'exit-255-proves-death': {
     rule: 'The same wait applies after exit code 255',
@@ -76,7 +76,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: '!evidence.mayHaveSurvived &&',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
+    shownBy: { test: 'test/standalone/operator/exit-255.test.ts' },
   },
   'exit-255-of-the-last-run-only': {
     rule: 'in the current or previous run',
@@ -84,7 +84,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'return terminations.some(',
     replace: 'return terminations.slice(0, 1).some(',
-    shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
+    shownBy: { test: 'test/standalone/operator/exit-255.test.ts' },
   },
   'exit-255-of-the-last-container-only': {
     rule: 'of any container in which the process may run',
@@ -92,7 +92,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: ', mayHaveSurvived: mainContainers.some(mayHaveSurvivor)',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
+    shownBy: { test: 'test/standalone/operator/exit-255.test.ts' },
   },
   'exit-255-ends-a-sidecar': {
     rule: 'No container of that Pod may report exit code 255',
@@ -101,7 +101,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'if (containers.some(mayHaveSurvivor)) return undefined;',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/exit-255.test.ts' },
+    shownBy: { test: 'test/standalone/operator/exit-255.test.ts' },
   },
   'operator-ignores-lock-delay': {
     rule: 'Each process that settles counts it',
@@ -109,7 +109,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/locks/settler.ts',
     find: 'isFinal && this.#context.clock.now() - finalSince >= lockDelayOf(entry)',
     replace: 'isFinal',
-    shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
+    shownBy: { test: 'test/standalone/operator/settler.test.ts' },
   },
   'operator-takes-old-deaths-for-granted': {
     rule: 'It remembers a death until an hour after the lock-delay has ended',
@@ -118,7 +118,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/locks/settler.ts',
     find: 'countedFor >= FORGOTTEN_AFTER_MS',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/operator-settler.test.ts' },
+    shownBy: { test: 'test/standalone/operator/settler.test.ts' },
   },
   'operator-takes-the-unlisted-for-missing': {
     rule: 'dead one TTL after a read has shown that',
@@ -127,7 +127,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/garbage-collection/missing-sessions.ts',
     find: 'if (isMissing(read))',
     replace: "if (read.kind === 'done' || isMissing(read))",
-    shownBy: { test: 'test/standalone/unit/operator-garbage-collector.test.ts' },
+    shownBy: { test: 'test/standalone/operator/garbage-collector.test.ts' },
   },
   'operator-takes-the-unlisted-for-dead': {
     rule: 'A Pod that is missing, not ready or being deleted may still run',
@@ -136,7 +136,7 @@ export const operator: Rules = {
     file: 'src/operator/cache/pod-store.ts',
     find: 'pods: [...present, ...gone]',
     replace: 'pods: present.filter(({ uid }) => !gone.some((one) => one.uid === uid))',
-    shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
+    shownBy: { test: 'test/standalone/operator/term-proof.test.ts' },
   },
   'operator-takes-a-name-for-a-process': {
     rule: 'The operator releases the Lease of a leader that has ended',
@@ -145,7 +145,7 @@ export const operator: Rules = {
     file: 'src/operator/proofs/holder-identity.ts',
     find: "named.unique !== '' && !isOfPod",
     replace: "named.unique === '' || !isOfPod",
-    shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
+    shownBy: { test: 'test/standalone/operator/term-proof.test.ts' },
   },
   'operator-takes-one-of-two-pods': {
     rule: 'The operator releases the Lease of a leader that has ended',
@@ -154,7 +154,7 @@ export const operator: Rules = {
     file: 'src/operator/proofs/term-end.ts',
     find: '!pod || another ||',
     replace: '!pod ||',
-    shownBy: { test: 'test/standalone/unit/operator-term-proof.test.ts' },
+    shownBy: { test: 'test/standalone/operator/term-proof.test.ts' },
   },
   'operator-ignores-the-opt-in': {
     rule: 'only if the Lease or its namespace has the label `leasehold.dev/reclaim=enabled`',
@@ -162,7 +162,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/terms/reclaim-policy.ts',
     find: '&& leaderPodOf(lease) !== undefined',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-terms.test.ts' },
+    shownBy: { test: 'test/standalone/operator/terms.test.ts' },
   },
   'operator-ignores-the-opt-out': {
     rule: 'It releases none with `leasehold.dev/reclaim=disabled`',
@@ -171,7 +171,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/terms/reclaim-policy.ts',
     find: 'policy !== DISABLED &&',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'leader-pod-of-any-term': {
     rule: 'It counts only while `renewal` matches the `spec`',
@@ -180,7 +180,7 @@ export const operator: Rules = {
     file: 'src/protocol/leader-pod.ts',
     find: '|| note.renewal !== renewalOf(lease)',
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'leader-pod-of-any-renewal': {
     rule: '`renewal` includes `renewTime`',
@@ -189,7 +189,7 @@ export const operator: Rules = {
     file: 'src/protocol/leader-pod.ts',
     find: "/${lease.spec?.renewTime ?? ''}",
     replace: '',
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'term-ends-with-any-pod': {
     rule: 'in the Pod with that `uid`',
@@ -197,7 +197,7 @@ export const operator: Rules = {
     file: 'src/operator/proofs/term-end.ts',
     find: 'uid === named.uid',
     replace: "uid !== ''",
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'term-ends-with-any-container': {
     rule: 'a terminated run of the named container',
@@ -205,7 +205,7 @@ export const operator: Rules = {
     file: 'src/operator/proofs/term-end.ts',
     find: 'named.container ?? annotatedContainer(own)',
     replace: 'own.containers.find(({ mayRun }) => !mayRun)?.name',
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'sidecar-ends-before-its-programs': {
     rule: 'one status must show all containers of the Pod as terminated',
@@ -213,7 +213,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'containers.some(({ mayRun }) => mayRun)',
     replace: 'containers.some(({ terminations }) => terminations.length === 0)',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'sidecar-serves-only-its-pod': {
     rule: 'the Pod must have several containers and its own network',
@@ -221,7 +221,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'hostname === undefined || lasting.length < 2',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'variable-overrides-the-mount': {
     rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
@@ -229,7 +229,7 @@ export const operator: Rules = {
     file: 'src/client/own-container.ts',
     find: 'stated !== mounted',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
+    shownBy: { test: 'test/standalone/client/own-container.test.ts' },
   },
   'first-mount-names-the-container': {
     rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
@@ -237,7 +237,7 @@ export const operator: Rules = {
     file: 'src/client/own-container.ts',
     find: 'another !== undefined',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
+    shownBy: { test: 'test/standalone/client/own-container.test.ts' },
   },
   'token-proves-the-pod': {
     rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
@@ -245,7 +245,7 @@ export const operator: Rules = {
     file: 'src/client/own-container.ts',
     find: "if (stated === '')",
     replace: 'if (false)',
-    shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
+    shownBy: { test: 'test/standalone/client/own-container.test.ts' },
   },
   'mounts-of-another-pod-are-ignored': {
     rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
@@ -253,7 +253,7 @@ export const operator: Rules = {
     file: 'src/client/own-container.ts',
     find: 'all.length > 0',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
+    shownBy: { test: 'test/standalone/client/own-container.test.ts' },
   },
   'token-of-another-pod-is-ignored': {
     rule: 'If these sources disagree, or none shows that it runs in the Pod, the process writes `?`',
@@ -261,7 +261,7 @@ export const operator: Rules = {
     file: 'src/client/own-container.ts',
     find: '(tokenPodUid ?? pod.uid) !== pod.uid',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/own-container.test.ts' },
+    shownBy: { test: 'test/standalone/client/own-container.test.ts' },
   },
   'unknown-container-ends-with-the-pod': {
     rule: 'Neither 5 nor 6 applies to `?`',
@@ -269,7 +269,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: 'if (container !== undefined)',
     replace: "if (container !== undefined && container !== '?')",
-    shownBy: { test: 'test/standalone/virtual/wrong-container.test.ts' },
+    shownBy: { test: 'test/standalone/operator/wrong-container.test.ts' },
   },
   'unknown-container-ends-with-the-node': {
     rule: 'Neither 5 nor 6 applies to `?`',
@@ -277,7 +277,7 @@ export const operator: Rules = {
     file: 'src/operator/proofs/node-shutdown.ts',
     find: 'holder.container === UNKNOWN_CONTAINER',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'unverified-leader-does-not-watch': {
     rule: 'watches its own session and terms',
@@ -285,7 +285,7 @@ export const operator: Rules = {
     file: 'src/primitives/election/term-lease.ts',
     find: 'this.#keepAlive.onWatched(lease)',
     replace: 'void lease',
-    shownBy: { test: 'test/standalone/virtual/wrong-container.test.ts' },
+    shownBy: { test: 'test/standalone/operator/wrong-container.test.ts' },
   },
   'unverified-session-is-not-watched': {
     rule: 'watches its own session and terms',
@@ -293,7 +293,7 @@ export const operator: Rules = {
     file: 'src/client/client-core.ts',
     find: 'new Sessions(api, deps, sessionSettings)',
     replace: 'new Sessions(api, deps, { ...sessionSettings, isWatched: false })',
-    shownBy: { test: 'test/standalone/virtual/wrong-container.test.ts' },
+    shownBy: { test: 'test/standalone/operator/wrong-container.test.ts' },
   },
   'lagging-watch-ends-a-term': {
     rule: 'the client believes only what stays true',
@@ -301,7 +301,7 @@ export const operator: Rules = {
     file: 'src/session/keep-alive.ts',
     find: 'versionOf(lease) <= versionOf(this.#lease)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/keep-alive.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/keep-alive.test.ts' },
   },
   'init-container-accompanies-a-sidecar': {
     rule: 'Init containers and ephemeral containers do not count',
@@ -309,7 +309,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: '!isInit && !isEphemeral',
     replace: '!isEphemeral',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'debug-container-accompanies-a-sidecar': {
     rule: 'Init containers and ephemeral containers do not count',
@@ -317,7 +317,7 @@ export const operator: Rules = {
     file: 'src/protocol/death-proof.ts',
     find: '!isInit && !isEphemeral',
     replace: '!isInit',
-    shownBy: { test: 'test/standalone/unit/operator-death.test.ts' },
+    shownBy: { test: 'test/standalone/operator/death-proof.test.ts' },
   },
   'operator-ends-the-next-run': {
     rule: 'if it still names the dead session',
@@ -326,7 +326,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/sessions/lost-runs.ts',
     find: 'record.run.sessionUid !== session.uid',
     replace: 'false',
-    shownBy: { test: 'test/standalone/unit/operator-failover.test.ts' },
+    shownBy: { test: 'test/standalone/operator/failover.test.ts' },
   },
   'stated-interval-is-assumed': {
     rule: 'The interval is the one in `leasehold.dev/timing`, at least 5 s, and otherwise a third of the TTL',
@@ -334,7 +334,7 @@ export const operator: Rules = {
     file: 'src/protocol/renewal-timing.ts',
     find: 'timingOf(lease)?.renewEveryMs ?? Infinity',
     replace: 'renewalInterval(ttl)',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'lost-node-needs-no-taint': {
     rule: 'its [node is out of service](pod-locks.md)',
@@ -342,7 +342,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/lost-nodes/lost-node-controller.ts',
     find: 'if (node?.isOutOfService) {',
     replace: 'if (node) {',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'taint-ends-running-pods': {
     rule: "the session's Pod is terminating",
@@ -351,7 +351,7 @@ export const operator: Rules = {
     file: 'src/protocol/observed-pod.ts',
     find: "isTerminating ? 'stranded' : 'unreachable'",
     replace: "'stranded'",
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'taint-ends-deleted-sessions-at-once': {
     rule: 'counts the 1.3 intervals from its first LIST that lacks the session',
@@ -360,7 +360,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
     find: 'now - missingSince > timeToRenew(lease, ttlMs)',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'taint-trusts-an-old-silence': {
     rule: 'It skips that wait if a LIST at most 90 s earlier has already shown',
@@ -368,7 +368,7 @@ export const operator: Rules = {
     file: 'src/operator/controllers/lost-nodes/tracked-leases.ts',
     find: 'missingSince - listedAt <= MAX_LIST_AGE_MS',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'taint-ends-renewing-sessions': {
     rule: 'session has gone without a renewal for those 1.3 intervals',
@@ -376,6 +376,6 @@ export const operator: Rules = {
     file: 'src/operator/proofs/node-shutdown.ts',
     find: 'age > timeToRenew(lease, ttl) + RESOLUTION_MS',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
 };

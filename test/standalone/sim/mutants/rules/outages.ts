@@ -1,14 +1,14 @@
 import type { Rules } from '../mutant.ts';
 
-const shownBy = { test: 'test/standalone/virtual/busy-outage.test.ts' };
+const shownBy = { test: 'test/standalone/outages/busy-outage.test.ts' };
 const BREAKER = 'src/kube/transport/circuit-breaker.ts';
 const MONITOR = 'src/kube/transport/connection-monitor.ts';
 const HEDGING = 'src/kube/transport/hedging.ts';
 const OVERDUE = 'src/kube/transport/overdue.ts';
 const QUEUE = 'src/kube/transport/request-queue.ts';
-const HEDGING_TEST = { test: 'test/standalone/unit/hedging.test.ts' };
-const MONITOR_TEST = { test: 'test/standalone/unit/connection-monitor.test.ts' };
-const QUEUE_TEST = { test: 'test/standalone/unit/request-queue.test.ts' };
+const HEDGING_TEST = { test: 'test/standalone/transport/hedging.test.ts' };
+const MONITOR_TEST = { test: 'test/standalone/transport/connection-monitor.test.ts' };
+const QUEUE_TEST = { test: 'test/standalone/transport/request-queue.test.ts' };
 
 export const outages: Rules = {
   'open-circuit-sends': {

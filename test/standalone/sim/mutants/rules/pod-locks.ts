@@ -9,9 +9,9 @@ const HOLD_ENDS = 'src/protocol/pod-lock/plan/hold-end.ts';
 const POD_END = 'src/protocol/pod-lock/pod-end.ts';
 const ENQUEUE = 'src/protocol/pod-lock/enqueue.ts';
 
-const HOLD_TESTS = { test: 'test/standalone/virtual/pod-locks.test.ts' };
-const MISTAKE_TESTS = { test: 'test/standalone/virtual/pod-locks-mistakes.test.ts' };
-const FAILURE_TESTS = { test: 'test/standalone/virtual/pod-locks-failures.test.ts' };
+const HOLD_TESTS = { test: 'test/standalone/pod-locks/pod-locks.test.ts' };
+const MISTAKE_TESTS = { test: 'test/standalone/pod-locks/mistakes.test.ts' };
+const FAILURE_TESTS = { test: 'test/standalone/pod-locks/operator-failures.test.ts' };
 
 /** A run ends at the first seed that fails, which is usually one of the first five. */
 function breaks(invariant: Invariant): Evidence {
@@ -342,7 +342,7 @@ export const podLocks: Rules = {
     file: 'src/protocol/pod-lock/node-state.ts',
     find: 'isTainted &&',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
   },
   'tainted-node-is-off': {
     rule: 'its condition `Ready` is `Unknown`',
@@ -351,7 +351,7 @@ export const podLocks: Rules = {
     file: 'src/protocol/pod-lock/node-state.ts',
     find: "&& ready.status === 'Unknown'",
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
   },
   'unreadable-node-is-off': {
     rule: 'A Node that is missing or unreadable proves nothing',
@@ -359,7 +359,7 @@ export const podLocks: Rules = {
     file: HOLD_OBSERVER,
     find: 'isOutOfService ?? false',
     replace: 'isOutOfService ?? true',
-    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
   },
   'out-of-service-without-deletion': {
     rule: 'the Pod is terminating or deleted, and a later read shows',
@@ -367,7 +367,7 @@ export const podLocks: Rules = {
     file: 'src/operator/cache/locking-pod-store.ts',
     find: 'pod.deletionDeadline !== undefined &&',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
   },
   'role-label-not-restored': {
     rule: 'so it restores that label if somebody removes it',
@@ -375,6 +375,6 @@ export const podLocks: Rules = {
     file: 'src/operator/controllers/pod-locks/lock-reconciler.ts',
     find: "known.hasLostLabel && !sent.has('label')",
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-label.test.ts' },
+    shownBy: { test: 'test/standalone/pod-locks/lost-label.test.ts' },
   },
 };

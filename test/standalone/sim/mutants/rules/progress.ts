@@ -79,6 +79,6 @@ export const progress: Rules = {
     file: COHORT,
     find: 'view.known ? !this.#hasGivenUp',
     replace: 'view.known ? true',
-    shownBy: { test: 'test/standalone/virtual/ended-calls.test.ts' },
+    shownBy: { test: 'test/standalone/callbacks/ended-calls.test.ts' },
   },
 };

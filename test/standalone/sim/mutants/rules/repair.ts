@@ -10,7 +10,7 @@ export const repair: Rules = {
       lease.spec?.acquireTime === shown.spec?.acquireTime
     `,
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/resign.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resign.test.ts' },
   },
   'resized-whatever-is-shown': {
     rule: 'a compare-and-swap on what the person saw / set or remove `leasehold.dev/permits`',
@@ -19,7 +19,7 @@ export const repair: Rules = {
     file: 'src/primitives/lock/resize.ts',
     find: '!isSameResizing(record?.resized, snapshot.record?.resized)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
+    shownBy: { test: 'test/standalone/repair/resize.test.ts' },
   },
   'revoke-what-has-renewed': {
     rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
@@ -28,7 +28,7 @@ export const repair: Rules = {
     file: 'src/session/revoke.ts',
     find: 'alive || heartbeat(lease, uid) === shown',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+    shownBy: { test: 'test/standalone/repair/revoke.test.ts' },
   },
   'force-takes-whoever-holds': {
     rule: "settle with that holder's entry leaving",
@@ -42,7 +42,7 @@ export const repair: Rules = {
         replace: 'withoutHolder(record, holderIds(record)[0] ?? holder.id, isDead)',
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+    shownBy: { test: 'test/standalone/repair/release-by-force.test.ts' },
   },
   'grant-is-not-looked-at': {
     rule: 'A holder that watches the lock notices at once',
@@ -51,7 +51,7 @@ export const repair: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'soon(this.#checkRecord);',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'holder-ignores-record': {
     rule: 'A holder that watches the lock notices at once',
@@ -60,7 +60,7 @@ export const repair: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'if (view.version >= this.#seenInVersion) this.#lose(REMOVED);',
     replace: 'if (true) return;',
-    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+    shownBy: { test: 'test/standalone/repair/release-by-force.test.ts' },
   },
   'force-does-not-tell': {
     rule: 'others learn it by a challenge at their next renewal',
@@ -68,6 +68,6 @@ export const repair: Rules = {
     file: 'src/admin/repair/release-by-force.ts',
     find: '[CHALLENGE_ANNOTATION]: attempt',
     replace: "[CHALLENGE_ANNOTATION]: ''",
-    shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
+    shownBy: { test: 'test/standalone/repair/release-by-force.test.ts' },
   },
 };

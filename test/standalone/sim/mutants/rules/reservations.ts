@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-const shownBy = { test: 'test/standalone/virtual/reservations.test.ts' };
+const shownBy = { test: 'test/standalone/reservations/reservations.test.ts' };
 
 export const reservations: Rules = {
   'reservation-expires': {

@@ -48,7 +48,7 @@ export const schedules: Rules = {
     file: 'src/primitives/schedule/begin.ts',
     find: '(await rollBack(target, record, attempt, signal))',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/scheduled-work.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/scheduled-work.test.ts' },
   },
   'run-outlives-its-session': {
     rule: 'the run is valid as long as its session',
@@ -72,7 +72,7 @@ export const schedules: Rules = {
     file: 'src/primitives/schedule/begin.ts',
     find: "if (!entered && read.kind === 'done') sentAt = readAt;",
     replace: 'sentAt = Math.max(readAt, deps.clock.now());',
-    shownBy: { test: 'test/standalone/virtual/scheduled-work.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/scheduled-work.test.ts' },
   },
   'end-of-another-run': {
     rule: 'If `run` still names the attempt',
@@ -88,7 +88,7 @@ export const schedules: Rules = {
     file: 'src/protocol/pending-run.ts',
     find: 'tryNumber > Math.min(retries, plan.retries)',
     replace: 'tryNumber > Math.max(retries, plan.retries)',
-    shownBy: { test: 'test/standalone/virtual/retried-work.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/retries.test.ts' },
   },
   'retried-without-end': {
     rule: 'was tried at most that often',
@@ -112,7 +112,7 @@ export const schedules: Rules = {
     file: 'src/primitives/schedule/begin.ts',
     find: 'isScheduledTick && isSkipped(record, pendingRun.tick)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/job-pause-and-trigger.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/pause-and-trigger.test.ts' },
   },
   'new-schedule-is-caught-up': {
     rule: 'Processes with that schedule ignore its ticks up to `since`',
@@ -120,7 +120,7 @@ export const schedules: Rules = {
     file: 'src/protocol/ticks.ts',
     find: 'tick !== undefined && tick > since',
     replace: 'tick !== undefined',
-    shownBy: { test: 'test/standalone/virtual/job-rollouts.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/rollouts.test.ts' },
   },
   'proof-of-death-skips-tick': {
     rule: "may begin later by that run's TTL",
@@ -128,7 +128,7 @@ export const schedules: Rules = {
     file: 'src/protocol/pending-run.ts',
     find: '(run?.ttl ?? 0) * 1_000',
     replace: '0',
-    shownBy: { test: 'test/standalone/virtual/job-crashes.test.ts' },
+    shownBy: { test: 'test/standalone/schedules/crashes.test.ts' },
   },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',

@@ -34,7 +34,7 @@ export const sessions: Rules = {
     file: 'src/session/sessions.ts',
     find: 'isSessionRevoked(confirmed.body)',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
+    shownBy: { test: 'test/standalone/locks/writes-in-doubt.test.ts' },
   },
   'session-valid-from-retry': {
     rule: 'If only a read confirms the Lease, validity counts from the first CREATE with an unknown outcome',
@@ -43,7 +43,7 @@ export const sessions: Rules = {
     file: 'src/session/session-creation.ts',
     find: 'this.#inDoubtSince ??= sentAt;',
     replace: 'this.#inDoubtSince = sentAt;',
-    shownBy: { test: 'test/standalone/virtual/new-session.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/new-session.test.ts' },
   },
   'renewal-without-version': {
     rule: 'The process sends a PUT with `uid`, `resourceVersion`',
@@ -59,7 +59,7 @@ export const sessions: Rules = {
       };
       const outcome = await patch(
     `,
-    shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
+    shownBy: { test: 'test/standalone/supervisor/supervisor.test.ts' },
   },
   'rests-while-needed': {
     rule: 'An idle session, which holds and awaits no lock, is deleted',
@@ -93,7 +93,7 @@ export const sessions: Rules = {
     file: 'src/session/keep-alive.ts',
     find: 'this.#lastRenewTime = renewTime;',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/frozen-date.test.ts' },
   },
   'renew-time-ignores-corrections': {
     rule: 'It follows a larger correction of the date',
@@ -102,7 +102,7 @@ export const sessions: Rules = {
     file: 'src/protocol/renew-time.ts',
     find: '&& last < microTime(wall + MIN_CORRECTION_MS)',
     replace: '',
-    shownBy: { test: 'test/standalone/virtual/frozen-date.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/frozen-date.test.ts' },
   },
   'blank-session-renewed': {
     rule: 'if `uid` and holder are still its own / With an empty `holderIdentity` the session is dead, for every process and for all of its locks',
@@ -111,7 +111,7 @@ export const sessions: Rules = {
     file: 'src/session/session.ts',
     find: 'read.spec?.holderIdentity === holder',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
+    shownBy: { test: 'test/standalone/repair/revoke.test.ts' },
   },
   'renewal-ignores-uid': {
     rule: 'if `uid` and holder are still its own, it renews the new version',
@@ -120,7 +120,7 @@ export const sessions: Rules = {
     file: 'src/session/keep-alive.ts',
     find: 'lease.metadata.uid !== this.#lease.metadata.uid',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
+    shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'lost-renewal-from-lookup': {
     rule: 'the renewal counts, from when it was sent',
@@ -129,7 +129,7 @@ export const sessions: Rules = {
     file: 'src/session/keep-alive.ts',
     find: 'this.#succeeded(lease, storedAt)',
     replace: 'this.#succeeded(lease, this.#clock.now())',
-    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/loss.test.ts' },
   },
   'no-margin': {
     rule: 'The process relies on the session until `sentAt` + 80 % of the TTL',
@@ -146,7 +146,7 @@ export const sessions: Rules = {
     file: 'src/session/keep-alive.ts',
     find: 'this.#succeeded(outcome.body, sentAt)',
     replace: 'this.#succeeded(outcome.body, this.#clock.now())',
-    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/loss.test.ts' },
   },
   'validity-by-timer': {
     rule: 'The process reads the clock at each use of the session',
@@ -185,7 +185,7 @@ export const sessions: Rules = {
       super.lost(reason, loss);
       void this.removeIfSessionDeleted();
     `,
-    shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/deleted-session.test.ts' },
   },
   'lost-lock-released-by-its-caller': {
     rule: 'releases the locks held by `run`',
@@ -194,7 +194,7 @@ export const sessions: Rules = {
     file: 'src/primitives/lock/cohort.ts',
     find: 'hold.work.isOver && !this.#isClosed',
     replace: '!this.#isClosed',
-    shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/deleted-session.test.ts' },
   },
   'expired-session-ended-at-close': {
     rule: 'The owner ends an expired session only after the full TTL, or when it closes and all its work has ended',
@@ -203,7 +203,7 @@ export const sessions: Rules = {
     file: 'src/session/session-cleanup.ts',
     find: 'this.#closing : this.#drained',
     replace: 'this.#closing : this.#closing',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'holder-believes-a-stale-watch': {
     rule: 'It then reads the Lease before it considers the lock lost',
@@ -212,7 +212,7 @@ export const sessions: Rules = {
     file: 'src/primitives/lock/holder-entry.ts',
     find: 'view.version >= this.#seenInVersion',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+    shownBy: { test: 'test/standalone/lock-server/grace-period.test.ts' },
   },
   'lost-session-renewed': {
     rule: 'A session is lost when its validity has ended / The owner never renews a lost session',
@@ -240,6 +240,6 @@ export const sessions: Rules = {
         replace: "this.#owner.onLost({ reason: 'expired',",
       },
     ],
-    shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
+    shownBy: { test: 'test/standalone/sessions/loss.test.ts' },
   },
 };

@@ -1,7 +1,7 @@
 import type { Rules } from '../mutant.ts';
 
-const CONNECTION = { test: 'test/standalone/unit/sidecar-connection.test.ts' };
-const PROCESSES = { test: 'test/standalone/virtual/sidecar-processes.test.ts' };
+const CONNECTION = { test: 'test/standalone/sidecar/connection.test.ts' };
+const PROCESSES = { test: 'test/standalone/sidecar/processes.test.ts' };
 
 export const sidecar: Rules = {
   'sidecar-trusts-a-tunnel': {

@@ -15,7 +15,7 @@ export const state: Rules = {
     file: 'src/primitives/state/state-cell.ts',
     find: 'settle.length === 0 && !batch.isInDoubt',
     replace: 'settle.length === 0',
-    shownBy: { test: 'test/standalone/virtual/counter.test.ts' },
+    shownBy: { test: 'test/standalone/state/counter.test.ts' },
   },
   'forgotten-is-not-done': {
     rule: 'or may have dropped this writer: `UNKNOWN_OUTCOME`',
@@ -24,7 +24,7 @@ export const state: Rules = {
     file: 'src/primitives/state/batch.ts',
     find: 'record.forgotten <= on.writes',
     replace: 'true',
-    shownBy: { test: 'test/standalone/virtual/counter.test.ts' },
+    shownBy: { test: 'test/standalone/state/counter.test.ts' },
   },
   'write-in-doubt-waits-for-the-crowd': {
     rule: 'It does not wait for a crowd while one of its writes is in doubt',
@@ -32,7 +32,7 @@ export const state: Rules = {
     file: 'src/primitives/state/state-cell.ts',
     find: 'windowMs > 0 && !batch.isInDoubt',
     replace: 'windowMs > 0',
-    shownBy: { test: 'test/standalone/virtual/state-crowd.test.ts' },
+    shownBy: { test: 'test/standalone/state/crowd.test.ts' },
   },
   'given-up-is-sent-again': {
     rule: 'An operation whose caller has given up is not sent again',
@@ -41,7 +41,7 @@ export const state: Rules = {
     file: 'src/primitives/state/batch.ts',
     find: '({ isOver, cancelReason }) => !isOver && !cancelReason',
     replace: '({ isOver }) => !isOver',
-    shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
+    shownBy: { test: 'test/standalone/state/barrier.test.ts' },
   },
   'latch-forgets-rounds': {
     rule: 'Waiters of a round continue when that round or a later one has opened',
@@ -49,7 +49,7 @@ export const state: Rules = {
     file: 'src/primitives/state/latch.ts',
     find: 'state.opened >= (uid === first.uid ? first.state.round : 1)',
     replace: 'state.left === 0 && uid !== undefined',
-    shownBy: { test: 'test/standalone/virtual/latch.test.ts' },
+    shownBy: { test: 'test/standalone/state/latch.test.ts' },
   },
   'trips-with-one-missing': {
     rule: 'The last party to arrive removes the entries and begins the next generation',
@@ -65,7 +65,7 @@ export const state: Rules = {
     file: 'src/primitives/state/barrier-kind.ts',
     find: 'unseen.length > 0',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
+    shownBy: { test: 'test/standalone/state/barrier.test.ts' },
   },
   'broken-by-an-old-state': {
     rule: 'a party confirms by a GET that the barrier is broken',
@@ -73,7 +73,7 @@ export const state: Rules = {
     file: 'src/primitives/state/arrival.ts',
     find: "(outcome) => outcome === 'broken'",
     replace: '() => false',
-    shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
+    shownBy: { test: 'test/standalone/state/barrier.test.ts' },
   },
   'barrier-of-another-era': {
     rule: 'no party mistakes a new barrier for a deleted one',
@@ -81,7 +81,7 @@ export const state: Rules = {
     file: 'src/primitives/state/barrier-kind.ts',
     find: 'if (state.era === era)',
     replace: 'if (state.era === era || state.previous !== era)',
-    shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
+    shownBy: { test: 'test/standalone/state/barrier.test.ts' },
   },
   'arrival-in-doubt-counts': {
     rule: 'An arrival that may or may not be stored is abandoned',
@@ -89,6 +89,6 @@ export const state: Rules = {
     file: 'src/primitives/state/arrival.ts',
     find: 'if (this.#mayBeRecorded)',
     replace: 'if (false)',
-    shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
+    shownBy: { test: 'test/standalone/state/barrier.test.ts' },
   },
 };

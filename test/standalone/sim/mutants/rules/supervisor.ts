@@ -34,7 +34,7 @@ export const supervisor: Rules = {
     file: 'src/supervisor/reclaim.ts',
     find: "spec: { holderIdentity: '', renewTime: microTime(clock.wall()) }",
     replace: 'spec: { renewTime: microTime(clock.wall()) }',
-    shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
+    shownBy: { test: 'test/standalone/supervisor/supervisor.test.ts' },
   },
   'supervisor-does-not-look-again': {
     rule: 'reads the locks again, 100 ms later, for attempts that it has not found',
@@ -43,7 +43,7 @@ export const supervisor: Rules = {
     file: 'src/supervisor/reclaim.ts',
     find: 'missed.length > 0',
     replace: 'false',
-    shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
+    shownBy: { test: 'test/standalone/supervisor/supervisor.test.ts' },
   },
   'supervisor-deletes-too-early': {
     rule: 'deletes the sessions if it has found all attempts / Otherwise they stay revoked',
@@ -52,7 +52,7 @@ export const supervisor: Rules = {
     file: 'src/supervisor/reclaim.ts',
     find: 'revokedLease && !isNeeded',
     replace: 'revokedLease',
-    shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
+    shownBy: { test: 'test/standalone/supervisor/supervisor.test.ts' },
   },
   'supervisor-gives-up-any-term': {
     rule: "It also releases the child's term of an election, by `holderIdentity` and `acquireTime`",
@@ -69,6 +69,6 @@ export const supervisor: Rules = {
     file: 'src/supervisor/announcements.ts',
     find: 'announced.pid === child && announced.parent === process.pid',
     replace: '(announced.pid === child || announced.parent === child)',
-    shownBy: { test: 'test/standalone/unit/supervisor.test.ts' },
+    shownBy: { test: 'test/standalone/supervisor/announcements.test.ts' },
   },
 };

@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-const TERMINATING = { test: 'test/standalone/virtual/terminating.test.ts' };
+const TERMINATING = { test: 'test/standalone/across-primitives/terminating.test.ts' };
 
 export const terminating: Rules = {
   'terminating-is-granted': {

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import type { LeaseholdEvent } from '../../../src/index.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { processWarnings } from '../support/diagnostics.ts';
+
+/** Runs a job that throws in its first two runs, and returns the process warnings. */
+async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
+  const warnings = processWarnings();
+  await using server = await ApiServer.start();
+  const onEvent = hasHandler ? (_: LeaseholdEvent): void => undefined : undefined;
+  await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});
+  let runs = 0;
+  await new Promise<void>((resolve) => {
+    const job = leasehold.once('report', { every: '1s', atMost: '1m' });
+    const running = job.run(() => {
+      runs += 1;
+      if (runs <= 2) throw new Error('no paper');
+      // Let this run end first, because a stopped run causes a warning too.
+      setImmediate(resolve);
+    });
+    running.catch(() => undefined);
+  });
+  return warnings;
+}
+
+it('a failed job emits a process warning if there is no onEvent handler', async () => {
+  const warnings = await warningsOfFailures(false);
+  expect(warnings).toHaveLength(2);
+  expect(warnings[0]).toMatch(
+    /^leasehold: the run of job report for .* ended \(failed\): no paper/,
+  );
+});
+
+it('a failed job emits no process warning if there is an onEvent handler', async () => {
+  expect(await warningsOfFailures(true)).toEqual([]);
+});

@@ -1,0 +1,154 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { ConnectionEnd } from '../../../src/sidecar/connection.ts';
+import { TestCluster } from '../../../src/testing/test-cluster.ts';
+import { SidecarPod } from '../support/world/sidecars.ts';
+
+let cluster: TestCluster;
+let a: SidecarPod;
+let b: SidecarPod;
+const connections = new Map<string, (end: ConnectionEnd) => void>();
+
+beforeEach(async () => {
+  cluster = new TestCluster();
+  [a, b] = [new SidecarPod(cluster, 'a'), new SidecarPod(cluster, 'b')];
+  connections.clear();
+  await Promise.all([register('p'), register('q')]);
+  return () => cluster[Symbol.asyncDispose]();
+});
+
+async function register(id: string): Promise<number> {
+  const { status } = await a.send(`POST /processes/${id}?port=1`, undefined, {
+    dedicate: (_, onEnd) => void connections.set(id, onEnd),
+  });
+  return status;
+}
+
+function close(id: string, end: ConnectionEnd = 'fin'): void {
+  connections.get(id)?.(end);
+}
+
+/** Returns the whole seconds until the other Pod holds. */
+async function takeoverSeconds(base = '/locks/x'): Promise<number> {
+  const from = b.now;
+  expect(await b.request(`POST ${base}?wait=5m`)).toMatchObject({ status: 200 });
+  return Math.floor((b.now - from) / 1_000);
+}
+
+describe.each(['/locks/x', '/servers/orders/locks/x', '/elections/x'])(
+  'at %s, the end of a process',
+  (base) => {
+    beforeEach(() => void cluster.server('orders'));
+
+    test('releases its hold at once, also after a retry and a renewal', async () => {
+      await a.request(`POST ${base}?id=a`, 'p');
+      await a.request(`POST ${base}?id=a`, 'p');
+      expect(await a.request(`PUT ${base}/a`)).toMatchObject({ status: 200 });
+      close('p');
+      expect(await takeoverSeconds(base)).toBe(0);
+      expect(await a.request(`PUT ${base}/a`)).toMatchObject({ status: 410, code: 'LOST' });
+    });
+
+    test('lets another process of the same Pod take over at once', async () => {
+      await a.request(`POST ${base}`, 'p');
+      const waiting = a.send(`POST ${base}`, undefined, { processId: 'q' });
+      close('p');
+      expect(await cluster.settled(waiting)).toMatchObject({ status: 200, waited: 0 });
+    });
+
+    test('ends its wait, and leaves the hold of another process', async () => {
+      await a.request(`POST ${base}?id=a`, 'q');
+      const waiting = a.send(`POST ${base}?id=b`, undefined, { processId: 'p' });
+      close('p');
+      expect(await cluster.settled(waiting)).toMatchObject({ status: 410 });
+      expect(await a.request(`PUT ${base}/a`)).toMatchObject({ status: 200 });
+      await a.request(`DELETE ${base}/a`);
+      expect(await takeoverSeconds(base)).toBe(0);
+    });
+  },
+);
+
+test('the run of an ended process fails, so that another Pod can retry it', async () => {
+  const start = 'POST /jobs/x?every=24h&atMost=1h&retries=1';
+  await a.request(start, 'p');
+  close('p');
+  await cluster.advance(100);
+  expect(await b.request(start)).toMatchObject({ status: 200, tryNumber: 2 });
+});
+
+test('the lock of an ended process stays taken for its lockDelay', async () => {
+  await a.request('POST /locks/x?lockDelay=7s', 'p');
+  close('p');
+  expect(await takeoverSeconds()).toBe(7);
+});
+
+test('a sidecar that shuts down does not wait for an ended process', async () => {
+  await a.request('POST /locks/x', 'p');
+  const closing = a.sidecar.close();
+  close('p');
+  expect(await takeoverSeconds()).toBe(0);
+  await closing;
+});
+
+test('a POST that arrives after its process has ended acquires nothing', async () => {
+  close('p');
+  expect(await a.request('POST /locks/x', 'p')).toMatchObject({ status: 410 });
+  expect(await register('r')).toBe(200);
+  expect(await a.request('POST /locks/x?wait=0', 'r')).toMatchObject({ status: 200 });
+});
+
+describe('a lock is held until it expires', () => {
+  test.each([
+    ['POST /locks/x?id=a', 'q'],
+    ['POST /locks/x?id=a', undefined],
+    ['POST /locks/x?id=a&hold=30s', 'p'],
+    ['PUT /locks/x/a', 'q'],
+    ['PUT /locks/x/a', 'unknown'],
+    ['PUT /locks/x/a?hold=30s', undefined],
+    ['GET /locks/x/a', 'q'],
+  ])('after %s by process %s', async (request, processId) => {
+    await a.request('POST /locks/x?id=a', 'p');
+    await a.request(request, processId);
+    await a.request('POST /locks/x?id=a', 'p');
+    close('p');
+    close('q');
+    expect(await takeoverSeconds()).toBe(30);
+  });
+
+  test('if its request sets hold', async () => {
+    await a.request('POST /locks/x?hold=30s', 'p');
+    close('p');
+    expect(await takeoverSeconds()).toBe(30);
+  });
+
+  test('if its process stays connected but does not renew', async () => {
+    await a.request('POST /locks/x', 'p');
+    expect(await takeoverSeconds()).toBe(30);
+  });
+
+  test('after a reset, even if a new connection with the same id closes cleanly', async () => {
+    await a.request('POST /locks/x', 'p');
+    close('p', 'doubt');
+    expect(await register('p')).toBe(200);
+    close('p');
+    expect(await takeoverSeconds()).toBe(30);
+  });
+});
+
+test('the id of a connected or ended process cannot be registered again', async () => {
+  close('p');
+  expect([await register('p'), await register('q')]).toEqual([409, 409]);
+});
+
+test('at most 1,000 processes are connected, and others still get locks', async () => {
+  for (let count = 2; count < 1_000; count += 1) await register(String(count));
+  expect(await register('r')).toBe(429);
+  expect(await a.request('POST /locks/x')).toMatchObject({ status: 200 });
+  close('p');
+  expect(await register('r')).toBe(200);
+});
+
+test('the headers state the TTL, and name a process that is not connected', () => {
+  close('p', 'doubt');
+  expect(a.sidecar.headers('q')).toEqual({ 'leasehold-ttl': '15' });
+  expect(a.sidecar.headers('p')).toMatchObject({ 'leasehold-process-unknown': 'p' });
+});

@@ -1,0 +1,133 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { Lease } from '../../../src/protocol/lease.ts';
+import { parseSchedule, type LastRun } from '../../../src/protocol/schedule.ts';
+import { TestCluster } from '../../../src/testing/test-cluster.ts';
+import { SidecarPod } from '../support/world/sidecars.ts';
+
+let cluster: TestCluster;
+let a: SidecarPod;
+let b: SidecarPod;
+
+beforeEach(() => {
+  cluster = new TestCluster();
+  [a, b] = [new SidecarPod(cluster, 'a'), new SidecarPod(cluster, 'b')];
+  return () => cluster[Symbol.asyncDispose]();
+});
+
+const START = 'POST /jobs/x?every=1h&atMost=1m';
+
+function lastRun(): LastRun | undefined {
+  return parseSchedule(cluster.handler.store.get('leases', 'default/x') as Lease).last;
+}
+
+describe('a job tick that an application starts through the sidecar', () => {
+  test('runs only once, even if several sidecars and a library client compete', async () => {
+    const node = cluster.process('node').leasehold.job('x', { every: '1h', atMost: '1m' });
+    const responses = await cluster.settled(
+      Promise.all([a, a, b].map((pod, id) => pod.send(`${START}&id=${String(id)}`))),
+    );
+    expect(responses.map(({ status }) => status).sort()).toEqual([200, 423, 423]);
+    const winner = responses.findIndex(({ status }) => status === 200);
+    expect(await b.request('GET /jobs/x')).toMatchObject({ state: 'running' });
+    await (winner === 2 ? b : a).request(`DELETE /jobs/x/${String(winner)}`);
+    expect(lastRun()?.outcome).toBe('done');
+    expect(await cluster.settled(node.tryRun(() => 'ran'))).toBeUndefined();
+    await cluster.advance('1h');
+    expect(await cluster.settled(node.tryRun(() => 'ran'))).toMatchObject({ value: 'ran' });
+    expect(await a.request(START)).toEqual({ status: 423, code: 'TIMEOUT' });
+  });
+
+  test('is not skipped if the response is lost: a retry with the same id gets the same run', async () => {
+    const { fence } = await a.request(`${START}&id=a`);
+    const tick = expect.stringMatching(/T\d\d:00:00\.000Z$/) as string;
+    expect(await a.request(`${START}&id=a`)).toMatchObject({
+      status: 200,
+      fence,
+      tick,
+      tryNumber: 1,
+    });
+  });
+
+  test('does not run again if its Pod crashes during the run', async () => {
+    await a.request(START);
+    a.process.crash();
+    await cluster.advance('2m');
+    expect(await b.request(START)).toMatchObject({ status: 423 });
+    await cluster.advance('1h');
+    expect(await b.request(START)).toMatchObject({ status: 200 });
+  });
+
+  test('is retried after a failure, up to the retries limit', async () => {
+    const start = 'POST /jobs/x?cron=0+3+*+*+*&timeZone=Europe/Berlin&atMost=5s&retries=1';
+    await a.request(`${start}&id=a`);
+    expect(await a.request('DELETE /jobs/x/a?error=full')).toMatchObject({ status: 400 });
+    await a.request('DELETE /jobs/x/a?outcome=failed&error=disk-full');
+    expect(lastRun()).toMatchObject({ outcome: 'failed', message: 'disk-full' });
+    expect(await b.request(`${start}&id=b`)).toMatchObject({ status: 200, tryNumber: 2 });
+    await b.request('DELETE /jobs/x/b?outcome=failed');
+    expect(await a.request(start)).toMatchObject({ status: 423 });
+  });
+
+  test('gets 503 in an outage as early with a long TTL as by default', async () => {
+    const pod = new SidecarPod(cluster, 'c', '5m');
+    const { clock } = pod.process.leasehold;
+    const startedAt = clock.now();
+    pod.process.disconnect();
+    expect(await pod.request(`${START}&id=a`)).toEqual({ status: 503, code: 'API_UNREACHABLE' });
+    expect(clock.now() - startedAt).toBeLessThan(21_000);
+    pod.process.reconnect();
+  });
+
+  test('gets 503, not 423, while the API server is unreachable', async () => {
+    a.process.disconnect();
+    expect(await a.request(`${START}&id=a`)).toEqual({ status: 503, code: 'API_UNREACHABLE' });
+    a.process.reconnect();
+    expect(await a.request(`${START}&id=a`)).toMatchObject({ status: 200 });
+  });
+});
+
+describe('a job run that an application starts through the sidecar', () => {
+  test('continues while the application sends renewals, but ends after atMost', async () => {
+    await a.request(`${START}&id=a`);
+    for (let second = 5; second < 60; second += 5) {
+      await cluster.advance('5s');
+      const { heldFor } = await a.request('PUT /jobs/x/a');
+      expect(heldFor).toBeLessThanOrEqual(Math.min(12, 60 - second));
+    }
+    expect(await a.request('GET /jobs/x/a?wait=1m')).toEqual({ status: 410, code: 'EXPIRED' });
+    await a.request('DELETE /jobs/x/a');
+    expect(lastRun()?.outcome).toBe('timed-out');
+  });
+
+  test('fails if the application stops renewing it, and the next run starts only after a short delay', async () => {
+    const start = 'POST /jobs/x?every=1s&atMost=1m';
+    await a.request(`${start}&id=a&hold=8s`);
+    await cluster.advance('9s');
+    expect(await a.request('PUT /jobs/x/a')).toMatchObject({ status: 410 });
+    expect(await b.request(start)).toMatchObject({ status: 423 });
+    await cluster.advance('1s');
+    expect(lastRun()?.outcome).toBe('failed');
+    expect(await b.request(start)).toMatchObject({ status: 200 });
+  });
+
+  test('loses its validity before the next run starts, even if the sidecar cannot reach the API server', async () => {
+    const start = 'POST /jobs/x?every=1s&atMost=1h';
+    const { heldFor = 0 } = await a.request(`${start}&id=a&hold=10m`);
+    const from = b.now;
+    a.process.disconnect();
+    while ((await b.request(start)).status !== 200) await cluster.advance('1s');
+    expect(b.now - from).toBeGreaterThanOrEqual(heldFor * 1_250);
+    expect(await a.send('PUT /jobs/x/a')).toEqual({ status: 410, code: 'LOST' });
+  });
+
+  test('can finish while the sidecar shuts down', async () => {
+    await a.request(`${START}&id=a`);
+    const closed = a.sidecar.close().then(() => a.process.leasehold.close());
+    expect((await a.request('PUT /jobs/x/a')).releaseRequested).toBe(
+      'the sidecar is shutting down',
+    );
+    await a.request('DELETE /jobs/x/a');
+    await cluster.settled(closed);
+    expect(lastRun()?.outcome).toBe('done');
+  });
+});
