@@ -7,19 +7,7 @@ import { embeddedConnectionPath } from './test/integration/embedded/connection.t
 import { REPORTERS } from './test/support/ledger.ts';
 
 /** These files change or depend on process-wide state, so each file runs in its own process. */
-const ISOLATED = [
-  'test/standalone/adapters/{nestjs-contract,nestjs-leader,nestjs-nesting,nestjs-page,nestjs,redlock-signals}.test.ts',
-  'test/standalone/admission/api-warnings.test.ts',
-  'test/standalone/callbacks/{retained-signals,unread-work}.test.ts',
-  'test/standalone/client/{closed-client,invisible-names,shutdown-signals,telemetry,unknown-options,wrong-arguments}.test.ts',
-  'test/standalone/elections/{example-controller,warnings}.test.ts',
-  'test/standalone/kubeconfig/{exec-plugin,proxy}.test.ts',
-  'test/standalone/schedules/{ambiguous-options,failed-runs}.test.ts',
-  'test/standalone/sessions/overdue-renewal.test.ts',
-  'test/standalone/supervisor/run-application.test.ts',
-  'test/standalone/testing/{spies,test-cluster}.test.ts',
-  'test/standalone/transport/connection-replacement.test.ts',
-];
+const ISOLATED = 'test/**/*.isolated.test.ts';
 
 /** These files need a program besides Node. */
 const EXTERNAL = 'test/**/*.external.test.ts';
@@ -31,15 +19,10 @@ const TIMING = 'test/**/*.timing.test.ts';
  * These files run only in `npm run test:cluster`, half of them on the real API server. To take a test out of `npm test`
  * because of its cost, use the tag `long` instead.
  */
-const CLUSTER_SUITE = [
-  'test/integration/any-server/{cli-lock-server-outside,cli-server-crash}.test.ts',
-  'test/integration/embedded/copies.test.ts',
-  'test/integration/examples/{plays,run}.test.ts',
-  'test/standalone/sim/{replay,run,explore/run}.test.ts',
-];
+const CLUSTER_SUITE = 'test/**/*.cluster.test.ts';
 
 /** These files of `npm test` measure a process through /proc, so other platforms leave them out. */
-const LINUX_ONLY = ['test/integration/embedded/operator.test.ts'];
+const LINUX_ONLY = 'test/**/*.linux.test.ts';
 
 const CHAOS = 'test/cluster/chaos/*.test.ts';
 
@@ -121,17 +104,17 @@ export default defineConfig({
       {
         name: 'unit',
         include: ['test/standalone/**/*.test.ts'],
-        exclude: [...ISOLATED, 'test/standalone/{sim,fuzz}/**'],
+        exclude: [ISOLATED, 'test/standalone/{sim,fuzz}/**'],
         isolate: false,
         ...native,
         ...cpuBound,
         ...timeouts,
       },
-      { name: 'unit-isolated', include: ISOLATED, ...cpuBound, ...timeouts },
+      { name: 'unit-isolated', include: [ISOLATED], ...cpuBound, ...timeouts },
       {
         name: 'search',
         include: ['test/standalone/{sim,fuzz}/**/*.test.ts'],
-        exclude: CLUSTER_SUITE,
+        exclude: [CLUSTER_SUITE],
         isolate: false,
         ...native,
         ...cpuBound,
@@ -145,8 +128,8 @@ export default defineConfig({
         exclude: [
           EXTERNAL,
           TIMING,
-          ...CLUSTER_SUITE,
-          ...(process.platform === 'linux' ? [] : LINUX_ONLY),
+          CLUSTER_SUITE,
+          ...(process.platform === 'linux' ? [] : [LINUX_ONLY]),
         ],
         ...onEmbeddedServer,
         ...ioBound,
@@ -154,7 +137,7 @@ export default defineConfig({
       // The projects of `npm run test:cluster`.
       {
         name: 'external',
-        include: [EXTERNAL, ...CLUSTER_SUITE],
+        include: [EXTERNAL, CLUSTER_SUITE],
         // These files run in the project `cluster` instead.
         exclude: ['test/integration/any-server/**', 'test/integration/examples/plays*'],
         ...onEmbeddedServer,
@@ -164,7 +147,7 @@ export default defineConfig({
         name: 'cluster',
         include: [
           'test/{cluster,integration/any-server}/**/*.test.ts',
-          'test/integration/examples/{plays*,run}.test.ts',
+          'test/integration/examples/{plays*,run.cluster}.test.ts',
         ],
         exclude: [
           TIMING,

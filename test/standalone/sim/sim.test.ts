@@ -23,7 +23,7 @@ const SCENARIOS = [
   'stalled',
 ];
 
-// Runs one seed of each scenario. `replay.test.ts` and `npm run sim` run more seeds.
+// Runs one seed of each scenario. `replay.cluster.test.ts` and `npm run sim` run more seeds.
 for (const scenario of SCENARIOS) {
   const tags = scenario === 'locks' ? [] : ['long'];
   it(`${scenario}: violates no invariant under injected faults`, { tags }, async () => {
