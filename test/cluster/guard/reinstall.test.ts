@@ -87,7 +87,7 @@ describe('the guard protects a living holder, and lets others remove a dead one,
 
   test('after an uninstall, if an upgrade has added the policy that doctor reported as missing', async () => {
     await site.kubectl('delete', '-f', 'deploy/guard-cache');
-    await expect.poll(remedy).toContain('upgrade the chart');
+    await expect.poll(() => remedy()).toContain('upgrade the chart');
     await site.helm('upgrade', 'second', chart, ...ON);
     await expectToSurvive(() => site.helm('uninstall', 'second'), applyGuard);
   });
@@ -137,7 +137,7 @@ onlyIf(!canFreeze).test(
     await site.kubectl('delete', '-f', 'deploy/guard-cache');
     await expectToSurvive(deleteGuard, applyGuard);
     await runRemedy();
-    await expect.poll(doctor).toMatchObject({ level: 'good' });
+    await expect.poll(() => doctor()).toMatchObject({ level: 'good' });
   },
 );
 
@@ -150,7 +150,7 @@ onlyIf(canFreeze).test('doctor detects a frozen cache, and its remedies work', a
   const living = await newHolder();
 
   await runRemedy();
-  await expect.poll(doctor, { interval: 5_000 }).toMatchObject({ level: 'bad' });
+  await expect.poll(() => doctor(), { interval: 5_000 }).toMatchObject({ level: 'bad' });
   expect((await doctor(other.kubeconfig))?.remedy).toContain('restart every kube-apiserver');
   await expect.poll(living.remove).toBe(ACCEPTED);
   expect(await dead.remove()).toContain(ALIVE);
@@ -163,7 +163,7 @@ onlyIf(canFreeze).test('doctor detects a frozen cache, and its remedies work', a
   await site.cluster.apiServers[0].start();
   await expect.poll(living.remove).toContain(ALIVE);
   await expect.poll(dead.remove).toBe(ACCEPTED);
-  await expect.poll(doctor).toMatchObject({ level: 'good' });
+  await expect.poll(() => doctor()).toMatchObject({ level: 'good' });
 });
 
 type Step = () => Promise<unknown>;
