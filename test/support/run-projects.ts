@@ -3,6 +3,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DIST, buildIfChanged } from './built.ts';
+import { unmatchedFilters } from './filters.ts';
 import { LEDGER_REPORTERS } from './ledger.ts';
 
 /** The fields of Vitest's JSON report that the summary needs. */
@@ -32,6 +33,13 @@ export async function runProjects(
   projects: readonly string[],
   { args = process.argv.slice(2), long, reporter = 'default' }: Options = {},
 ): Promise<number> {
+  const unmatched = unmatchedFilters(args);
+  if (unmatched.length > 0) {
+    console.error(
+      `No test file matches ${unmatched.join(', ')}: test/README.md lists the folders.`,
+    );
+    return 1;
+  }
   await buildIfChanged();
   using directory = mkdtempDisposableSync(join(tmpdir(), 'leasehold-test-'));
   const reportFile = join(directory.path, 'report.json');

@@ -13,7 +13,7 @@ import { type Result, testedCommit } from './results.ts';
 export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
 /** The folders and files with the tests of each suite. */
-const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
+export const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
   'pod-locks': [
     'test/cluster/chart/pod-locks/',
     'test/cluster/chart/limit-writes/',

@@ -4,6 +4,7 @@ import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
 import { useDirectory } from '../../support/directory.ts';
+import { unmatchedFilters } from '../../support/filters.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const directory = useDirectory();
@@ -41,6 +42,8 @@ needs(installed('bash')).test('the last lines of a failed CI run name the failed
 /** Runs a copy of `.ci/run` whose programs only print their arguments. */
 function runCiWith(env: NodeJS.ProcessEnv, ...args: string[]) {
   cpSync(join(ROOT, '.ci'), directory('.ci'), { recursive: true });
+  mkdirSync(directory('test/standalone'), { recursive: true });
+  writeFileSync(directory('test/standalone/sum.test.ts'), env.PROPERTY ?? 'forAll(sums)');
   for (const program of ['install', 'npm', 'npx', 'node']) {
     const script = `#!/bin/sh
       env | grep -E '^(FUZZ|CHAOS)_SEED='
@@ -151,6 +154,25 @@ needs(installed('bash')).describe('.ci/run --full', () => {
       status: 64,
       commands: [],
     });
+  });
+
+  test('the step properties fails if it finds no property test', () => {
+    expect(runCi('--full', 'properties').commands).toContain(
+      'npm test -- --all test/standalone/sum.test.ts releases=all',
+    );
+    const { status, stdout } = runCiWith({ PROPERTY: '' }, '--full', 'properties');
+    expect(stdout).toContain('has no property tests');
+    expect(status).toBe(1);
+  });
+
+  test('each filter of a step matches a test file', () => {
+    const args = runCi('--full').commands.flatMap(
+      (command) =>
+        /^(?:npm run (?:test:cluster|e2e) --|npx vitest run) (.*) releases=/.exec(command)?.[1] ??
+        [],
+    );
+    expect(args.length).toBeGreaterThan(10);
+    expect(args.flatMap((words) => unmatchedFilters(words.split(' ')))).toEqual([]);
   });
 
   test('runs all steps for the ledger', () => {
