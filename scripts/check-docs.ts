@@ -13,6 +13,7 @@ const PAGES = [
   'CHANGELOG.md',
   'SECURITY.md',
   join('src', 'README.md'),
+  join('test', 'README.md'),
   join('charts', 'leasehold', 'README.md'),
   ...globSync('{docs,examples}/**/*.md'),
   ...globSync('clients/*/README.md'),

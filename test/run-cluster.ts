@@ -20,7 +20,7 @@ minutes longer, because it downloads and builds:
              and Prisma
 They are cached in ${cacheRoot()}. No system package is installed.
 Tests that need Chromium, PostgreSQL, MariaDB, MySQL, Redis or Python name the
-program if it is missing. CONTRIBUTING.md lists the packages.
+program if it is missing. test/README.md lists the packages.
 
 `);
 

@@ -32,7 +32,7 @@ for (const [name, installation] of [
   ['MariaDB', findMariadb()],
   ['MySQL', findMysql()],
 ] as const) {
-  const description = `${name} (see "Tests" in CONTRIBUTING.md)`;
+  const description = `${name} (see "Programs to install" in test/README.md)`;
   needs({ description, isMet: installation !== undefined }).describe(name, () => {
     if (!installation) return;
     it(TITLE, async () => {

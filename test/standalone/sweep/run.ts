@@ -1,4 +1,4 @@
-/** `npm run sweep` compares the checkout with released versions. See CONTRIBUTING.md. */
+/** `npm run sweep` compares the checkout with released versions. See test/README.md. */
 import { parseArgs } from 'node:util';
 import { COMMITS } from '../../../harness/util/releases.ts';
 import { shardOf } from '../../support/shard.ts';

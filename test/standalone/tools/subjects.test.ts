@@ -1,0 +1,14 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const STANDALONE = join(import.meta.dirname, '..');
+
+test('test/README.md links to each folder of standalone', () => {
+  const page = readFileSync(join(STANDALONE, '../README.md'), 'utf8');
+  const linked = new Set(page.match(/(?<=\]\(standalone\/)[\w-]+(?=\))/g));
+  const folders = readdirSync(STANDALONE, { withFileTypes: true }).filter((one) =>
+    one.isDirectory(),
+  );
+  expect(linked).toEqual(new Set(folders.map(({ name }) => name)));
+});
