@@ -210,7 +210,7 @@ export const busyLocks: Rules = {
     shownBy: MARKS,
   },
   'marks-crowd-out-webhooks': {
-    rule: 'Each other annotation outside `leasehold.dev` rules out one mark',
+    rule: 'clients use one mark fewer for each annotation of another tool',
     without: 'An older guard denies the annotations of a webhook.',
     file: 'src/protocol/arrival-marks.ts',
     find: ' - foreign.length',
