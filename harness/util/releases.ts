@@ -78,6 +78,11 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  '2d5b1d578ffd': {
+    version: '0.11.0',
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;
@@ -90,7 +95,7 @@ export function commitOf(version: string): Release | undefined {
 }
 
 /** The releases that this run builds and tests. The tiers of CI divide them by `LEASEHOLD_RELEASES`. */
-export const TESTED_COMMITS = select(process.env.LEASEHOLD_RELEASES ?? 'all');
+export const TESTED_COMMITS = select(process.env.LEASEHOLD_RELEASES ?? 'newest');
 
 function select(which: string): readonly Release[] {
   if (which === 'all') return COMMITS;

@@ -6,6 +6,7 @@ import { useDirectory } from '../../support/directory.ts';
 import { chart, findHelm, template } from '../../../harness/helm/helm.ts';
 import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
 import type { Schema } from '../../cluster/chart/schema.ts';
+import { unlisted } from '../breaks.ts';
 import { PACKAGES } from './builds.ts';
 
 const MIN_KEYWORDS = ['minimum', 'minLength', 'minItems'];
@@ -131,5 +132,5 @@ function identity({ kind, metadata, spec }: Manifest): unknown {
 
 it('the chart accepts all values that the released chart accepts', () => {
   const now = schemaOf(join(import.meta.dirname, '../../..'));
-  expect(incompatibilities(schemaOf(PACKAGES.released), now)).toEqual([]);
+  expect(unlisted('chart', incompatibilities(schemaOf(PACKAGES.released), now))).toEqual([]);
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
+import { unlisted } from '../breaks.ts';
 import { PACKAGES, VERSIONS, type Version } from './builds.ts';
 
 /** The options and exit codes that `--help` documents for one command. */
@@ -55,5 +56,5 @@ it('the CLI has every command, option, option value and exit code of the release
         .map((one) => `${command}: the exit code ${one}`),
     ];
   });
-  expect(missing).toEqual([]);
+  expect(unlisted('flags', missing)).toEqual([]);
 });

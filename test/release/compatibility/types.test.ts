@@ -1,6 +1,7 @@
 import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
+import { unlisted } from '../breaks.ts';
 import { PACKAGES, VERSIONS } from './builds.ts';
 import {
   emptyDirectory,
@@ -73,7 +74,7 @@ it('the type declarations are compatible with the released declarations, and kee
     'declare const code: OldLeaseholdErrorCode;',
     'export const thrown: LeaseholdErrorCode = code;',
   );
-  expect(compileErrorsOf([...files, growing])).toEqual([]);
+  expect(unlisted('types', compileErrorsOf([...files, growing]))).toEqual([]);
 });
 
 it("the released version's code samples and examples compile against the current version", () => {
@@ -105,5 +106,5 @@ it("the released version's code samples and examples compile against the current
   };
   // NestJS programs use decorators.
   const options = { paths, experimentalDecorators: true };
-  expect(compileErrorsOf([given, ...files], options)).toEqual([]);
+  expect(unlisted('types', compileErrorsOf([given, ...files], options))).toEqual([]);
 });

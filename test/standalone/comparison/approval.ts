@@ -27,7 +27,12 @@ interface Tie extends Listed {
   readonly kind: 'tie';
 }
 
-export type Approval = Addition | Correction | Tie;
+/** An entry of `test/release/breaks.ts`. */
+interface Break extends Listed {
+  readonly kind: 'break';
+}
+
+export type Approval = Addition | Correction | Tie | Break;
 
 export function explains(
   approval: Approval,

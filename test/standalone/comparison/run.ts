@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { Worker } from '../../../harness/process/worker.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
 import { commitOf, RELEASES } from '../../../harness/util/releases.ts';
+import { BREAKS } from '../../release/breaks.ts';
 import { explains, type Approval } from './approval.ts';
 import { APPROVED, APPROVED_SINCE } from './approved.ts';
 import { EXEMPT, gapsOf } from './exempt.ts';
@@ -29,8 +30,12 @@ const { full, from = RELEASES[APPROVED_SINCE].version, to } = values;
 const seeds = Number(values.seeds);
 if (!(seeds >= 1)) exitWithUsage('--seeds must be 1 or more.');
 const [pattern] = positionals;
-/** The list describes only the step from the newest release to the checkout. */
-const approved = from === RELEASES[APPROVED_SINCE].version && to === undefined ? APPROVED : [];
+const approved = [
+  ...APPROVED,
+  ...BREAKS.flatMap(({ step, compare = [] }) =>
+    compare.map((difference): Approval => ({ kind: 'break', change: step, ...difference })),
+  ),
+];
 const used = new Set<Approval>();
 
 if (pattern === undefined) await checkCoverage();

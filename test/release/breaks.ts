@@ -1,0 +1,49 @@
+/** Where the checkout deliberately breaks programs of the last release. Empty the list after each release. */
+
+export interface Break {
+  /** The bold words that begin its upgrade step in CHANGELOG.md. */
+  readonly step: string;
+  /** Differences of `npm run compare`. `facts` matches the name of a fact, followed by ` rises` or ` falls`. */
+  readonly compare?: readonly { readonly programs: RegExp; readonly facts: RegExp }[];
+  /** Compile errors in `compatibility/types.test.ts`. */
+  readonly types?: readonly RegExp[];
+  /** Commands, flags and exit codes that `compatibility/command-line.test.ts` misses. */
+  readonly flags?: readonly RegExp[];
+  /** Values and objects that `compatibility/chart.test.ts` misses. */
+  readonly chart?: readonly RegExp[];
+  /** Fields of the JSON of commands that `compatibility/records.test.ts` misses. */
+  readonly json?: readonly RegExp[];
+}
+
+export const BREAKS: readonly Break[] = [
+  { step: 'First upgrade to 0.11.0.' },
+
+  // Arguments, names and telemetry
+
+  // Adapters
+
+  // Holds, elections and shards
+
+  // Jobs
+
+  // The crash delay
+
+  // The sidecar, its clients and the fences
+
+  // Kubeconfigs and command lines
+
+  // Commands under a lock
+
+  // The chart
+
+  // Diagnosis
+];
+
+/** Returns the findings of a compatibility test that no break explains. */
+export function unlisted(
+  kind: 'types' | 'flags' | 'chart' | 'json',
+  findings: readonly string[],
+): string[] {
+  const patterns = BREAKS.flatMap((entry) => entry[kind] ?? []);
+  return findings.filter((finding) => !patterns.some((pattern) => pattern.test(finding)));
+}
