@@ -2,7 +2,6 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
-import { RELEASES, TESTED_COMMITS } from './harness/util/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
 import { REPORTERS } from './test/support/ledger.ts';
 
@@ -158,18 +157,14 @@ export default defineConfig({
         ...onRealServer,
         ...ioBound,
       },
-      ...TESTED_COMMITS.map((commit) => ({
-        name: `compatibility-${commit}`,
+      {
+        name: 'compatibility',
         include: ['test/release/compatibility/**/*.test.ts'],
-        exclude: [
-          TIMING,
-          ...RELEASES[commit].without.map((name) => `test/release/compatibility/${name}.test.ts`),
-        ],
+        exclude: [TIMING],
         globalSetup: ['test/release/compatibility/builds.ts'],
         ...ioBound,
         ...timeouts,
-        env: { ...timeouts.env, LEASEHOLD_RELEASE: commit },
-      })),
+      },
       { name: 'cluster-timing', include: [TIMING], ...onRealServer, ...serial },
       { name: 'chaos', include: [CHAOS], ...serial },
       // The project of `npm run e2e`.

@@ -31,7 +31,6 @@ job weekly argo-cd argo-cd
 job weekly pipelines pipelines signals
 job weekly kubernetes-1.30 kubernetes-1.30 e2e-1.30
 job weekly kubernetes-1.38 kubernetes-1.38
-job weekly older-releases older-releases e2e-first-release
 job weekly explore-full explore-full
 job weekly sweep-1 sweep:1
 job weekly sweep-2 sweep:2

@@ -45,7 +45,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./recovery/measure.ts'),
   ],
   failover: [
-    'each holder and each failure on two real nodes, compared with PostgreSQL, client-go and redlock; with --against VERSION, the supervisor and the sidecar compared with a release (needs Linux, root, PostgreSQL, Redis, Python, a JDK and Maven)',
+    'each holder and each failure on two real nodes, compared with PostgreSQL, client-go and redlock; with --released, the supervisor and the sidecar compared with the last release (needs Linux, root, PostgreSQL, Redis, Python, a JDK and Maven)',
     () => import('./failover/measure.ts'),
   ],
   'control-plane': [

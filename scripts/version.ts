@@ -3,7 +3,7 @@
  * With `--check`, it only fails if they disagree.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
-import { RELEASES } from '../harness/util/releases.ts';
+import { RELEASE } from '../harness/util/releases.ts';
 import { MENTIONS, withVersion } from './release/versions.ts';
 
 const read = (file: string): string => readFileSync(file, 'utf8');
@@ -33,7 +33,7 @@ for (const { files, prefix } of MENTIONS) {
   }
 }
 
-if (Object.values(RELEASES).some((release) => release.version === version)) {
+if (RELEASE.version === version) {
   problems.add(`${version} is released: run "npm version minor --no-git-tag-version"`);
 }
 

@@ -7,8 +7,7 @@ import { findPrometheus } from './cluster/chart/prometheus.ts';
 import { cacheRoot, findBinaries, findElector, findKubectl } from '../harness/cluster/binaries.ts';
 import { ClusterUnavailableError } from '../harness/cluster/errors.ts';
 import { findPackages } from '../harness/packages/packages.ts';
-import { ReleasedUnavailableError } from '../harness/util/released-build.ts';
-import { findReleased } from './release/compatibility/builds.ts';
+import { findRelease, ReleasedUnavailableError } from '../harness/util/released-build.ts';
 import { runProjects } from './support/run-projects.ts';
 
 process.stderr.write(`\
@@ -16,7 +15,7 @@ These tests take about 18 minutes on two cores. The first run takes up to 20
 minutes longer, because it downloads and builds:
   with Go    etcd, kube-apiserver, kubectl, a client-go elector, Helm, kind and
              Prometheus' rule engine
-  with npm   the released versions of leasehold, from the history of this clone,
+  with npm   the last release of leasehold, from the history of this clone,
              and Prisma
 They are cached in ${cacheRoot()}. No system package is installed.
 Tests that need Chromium, PostgreSQL, MariaDB, MySQL, Redis or Python name the
@@ -26,7 +25,7 @@ program if it is missing. test/README.md lists the packages.
 
 if (!(await buildPrograms())) process.exitCode = 1;
 else if (!process.argv.includes('--build-only')) {
-  process.exitCode = await runProjects(['external', 'compatibility-*', 'cluster*', 'chaos']);
+  process.exitCode = await runProjects(['external', 'compatibility', 'cluster*', 'chaos']);
 }
 
 /**
@@ -37,7 +36,7 @@ async function buildPrograms(): Promise<boolean> {
   const groups = [
     [findBinaries, findElector, findKubectl],
     [findHelm, findPrometheus],
-    [findReleased, () => findPackages('prisma')],
+    [findRelease, () => findPackages('prisma')],
   ];
   try {
     await Promise.all(

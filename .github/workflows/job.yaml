@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
-        # The compatibility tests build released commits.
+        # The compatibility tests build the last release.
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-node@v5
         with: { node-version: 24, package-manager-cache: false }

@@ -17,7 +17,7 @@ const BYSTANDER_PAUSE_MS = 250;
 /**
  * Measures new clients that all call at the same moment, without a warm-up. Each client has its own Pod, session and
  * connections. An argument such as `lock:200` names a scenario and the number of clients; `lock:200:released` runs it on
- * the newest release, and `lock:200:0.9.0` on that version. `--connected` measures clients that have called before.
+ * the newest release. `--connected` measures clients that have called before.
  */
 export async function measure(): Promise<Figure[]> {
   const { values, positionals } = parseArgs({

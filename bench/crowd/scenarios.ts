@@ -31,18 +31,17 @@ export interface Run {
   readonly name: string;
   readonly scenario: Scenario;
   readonly size: number;
-  /** The version of all clients, or `released` for the newest release. Undefined for the checkout. */
+  /** `released` if all clients run the last release. Undefined for the checkout. */
   readonly release: string | undefined;
 }
 
 export function parseRun(name: string): Run {
-  const [, kind = '', size, release] =
-    /^([a-z-]+):([1-9]\d*)(?::(released|\d+\.\d+\.\d+))?$/.exec(name) ?? [];
+  const [, kind = '', size, release] = /^([a-z-]+):([1-9]\d*)(?::(released))?$/.exec(name) ?? [];
   const scenario = SCENARIOS[kind];
   if (!scenario) {
     const known = Object.keys(SCENARIOS).join(', ');
     throw new TypeError(
-      `"${name}" must look like lock:200, lock:200:released or lock:200:0.9.0; the scenarios are ${known}`,
+      `"${name}" must look like lock:200 or lock:200:released; the scenarios are ${known}`,
     );
   }
   return { name, scenario, size: Number(size), release };

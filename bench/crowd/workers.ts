@@ -3,20 +3,16 @@ import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { applicationRules, podOf } from '../../harness/cluster/application.ts';
 import { Worker } from '../../harness/process/worker.ts';
 import { findRelease } from '../../harness/util/released-build.ts';
-import { commitOf, RELEASES } from '../../harness/util/releases.ts';
-import { newestRelease } from '../support/newest-release.ts';
 import type { Clients } from './library-worker.ts';
 
 export const PROCESSES = 4;
 const SERVICE_ACCOUNT = 'crowd';
 
-/** @param release - a version, `released` for the newest one, or undefined for the checkout */
+/** @param release - `released` for the last release, or undefined for the checkout */
 export async function libraryOf(release: string | undefined): Promise<string> {
   if (release === undefined) return join(import.meta.dirname, '../../src/index.ts');
-  if (release === 'released') return join((await newestRelease()).directory, 'dist/index.js');
-  const commit = commitOf(release);
-  if (!commit) throw new TypeError(`${release} is not released; name a version such as 0.9.0`);
-  return join(await findRelease(commit, RELEASES[commit].build), 'dist/index.js');
+  if (release !== 'released') throw new TypeError(`write "released" instead of "${release}"`);
+  return join(await findRelease(), 'dist/index.js');
 }
 
 /** Starts one process with `count` clients, each of which has its own Pod. */

@@ -29,7 +29,7 @@ const RATIOS: readonly Ratio[] = [
 /**
  * Measures the time from a holder's failure until its successor works, on two real nodes with default settings.
  * `--samples 5` sets the repetitions, and `--no-build` uses the images of the previous run.
- * `--against 0.5.0` only compares the supervisor and the sidecar with those of that release.
+ * `--released` only compares the supervisor and the sidecar with those of the last release.
  */
 export async function measure(): Promise<Figure[]> {
   const { values } = parseArgs({
@@ -37,12 +37,12 @@ export async function measure(): Promise<Figure[]> {
     allowNegative: true,
     options: {
       samples: { type: 'string', default: '5' },
-      against: { type: 'string' },
+      released: { type: 'boolean', default: false },
       build: { type: 'boolean', default: true },
     },
   });
   const count = Number(values.samples);
-  if (values.against !== undefined) return compareWithRelease(values.against, count, values.build);
+  if (values.released) return compareWithRelease(count, values.build);
   checkPeers('postgres', 'redis');
   return figuresOf(await onTwoNodes(values.build, (cluster) => collect(cluster, count)), RATIOS);
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buildDrivers } from '../../harness/image/project.ts';
 import { GO, type HolderKind, JAVA, PYTHON } from '../../harness/pods/holders/kinds.ts';
 import { extract, findRelease } from '../../harness/util/released-build.ts';
-import { commitOf, RELEASES } from '../../harness/util/releases.ts';
+import { RELEASE } from '../../harness/util/releases.ts';
 import { MAX_SLOWDOWN } from '../support/newest-release.ts';
 import type { Figure } from '../support/report.ts';
 import { figuresOf, type Ratio, samplesOf } from './cells.ts';
@@ -17,21 +17,14 @@ const KINDS = [SUPERVISED, PYTHON, GO, JAVA];
 const FAILURES = ['process', 'sigterm'] as const;
 
 /**
- * Measures the failover under the supervisor and the sidecar, for the checkout and for a release. Both run on the same
+ * Measures the failover under the supervisor and the sidecar, for the checkout and for the last release. Both run on the same
  * nodes, and take turns. The holders of the release also use its library and its client packages.
  */
-export async function compareWithRelease(
-  version: string,
-  count: number,
-  build: boolean,
-): Promise<Figure[]> {
-  const commit = commitOf(version);
-  if (!commit)
-    throw new TypeError(`--against needs a released version such as 0.5.0, not "${version}"`);
-  const dist = join(await findRelease(commit, RELEASES[commit].build), 'dist');
+export async function compareWithRelease(count: number, build: boolean): Promise<Figure[]> {
+  const dist = join(await findRelease(), 'dist');
   await using sources = await mkdtempDisposable(join(tmpdir(), 'leasehold-bench-'));
   const drivers = join(sources.path, 'drivers');
-  await extract(commit, sources.path);
+  await extract(RELEASE.commit, sources.path);
   await buildDrivers(drivers, sources.path);
   const released = (kind: HolderKind): HolderKind => ({
     ...kind,

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { findRelease } from '../../harness/util/released-build.ts';
-import { RELEASES } from '../../harness/util/releases.ts';
 import { build } from '../support/build.ts';
 import { Servers } from '../lock-server/servers.ts';
 import type { Figure } from '../support/report.ts';
@@ -32,8 +31,7 @@ const scenarios: Record<string, (testbed: Testbed) => Promise<Figure[]>> = {
     return await curve(testbed, 'server', servers.environment);
   },
   released: async (testbed) => {
-    const [commit, release] = Object.entries(RELEASES).at(-1) ?? [];
-    const directory = await findRelease(commit ?? '', release?.build ?? []);
+    const directory = await findRelease();
     return sidecarCurve(testbed, 'released', join(directory, 'dist/cli/main.js'));
   },
 };

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheRoot } from '../cluster/binaries.ts';
+import { RELEASE } from './releases.ts';
 
 const run = promisify(execFile);
 
@@ -12,38 +13,35 @@ const ROOT = join(import.meta.dirname, '../..');
 /** Thrown if a released version cannot be built. The message explains what is missing and how to fix the problem. */
 export class ReleasedUnavailableError extends Error {}
 
-export function directoryOf(commit: string): string {
-  return join(cacheRoot(), `released-${commit}`);
-}
+/** Where {@link findRelease} puts the built package of the last release. */
+export const RELEASE_DIRECTORY = join(cacheRoot(), `released-${RELEASE.commit}`);
 
 /**
- * Returns the directory of a released commit's package, and builds it if it is not in the cache.
+ * Returns the directory of the last release's package, and builds it if it is not in the cache.
  *
- * @param build - the arguments for `node` that build this commit after `npm ci`
  * @throws ReleasedUnavailableError
  */
-export async function findRelease(commit: string, build: readonly string[]): Promise<string> {
-  if (!existsSync(directoryOf(commit))) await buildReleased(commit, build);
-  return directoryOf(commit);
+export async function findRelease(): Promise<string> {
+  if (!existsSync(RELEASE_DIRECTORY)) await buildRelease();
+  return RELEASE_DIRECTORY;
 }
 
 /**
  * Builds in a temporary directory, and then renames the directory. An interrupted build is therefore never mistaken for
  * a complete build.
  */
-async function buildReleased(commit: string, build: readonly string[]): Promise<void> {
-  process.stderr.write(`building the released version ${commit} once, about half a minute\n`);
+async function buildRelease(): Promise<void> {
+  process.stderr.write(`building the release ${RELEASE.version} once, about half a minute\n`);
   await mkdir(cacheRoot(), { recursive: true });
-  const final = directoryOf(commit);
-  const directory = await mkdtemp(`${final}-`);
+  const directory = await mkdtemp(`${RELEASE_DIRECTORY}-`);
   try {
-    await extract(commit, directory);
+    await extract(RELEASE.commit, directory);
     await npm(directory, 'ci', '--prefer-offline');
-    await node(directory, ...build);
+    await node(directory, 'scripts/build.ts');
     await npm(directory, 'prune', '--omit=dev');
-    await rename(directory, final).catch((error: unknown) => {
+    await rename(directory, RELEASE_DIRECTORY).catch((error: unknown) => {
       // Ignore the error if a concurrent test run has already created the target directory.
-      if (!existsSync(final)) throw error;
+      if (!existsSync(RELEASE_DIRECTORY)) throw error;
     });
   } finally {
     await rm(directory, { recursive: true, force: true });

@@ -4,7 +4,7 @@ import { globSync } from 'node:fs';
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { COMMITS } from '../../harness/util/releases.ts';
+import { RELEASE } from '../../harness/util/releases.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
@@ -24,7 +24,7 @@ export async function extractReleased(directory: string): Promise<void> {
   await mkdir(directory);
   const archive = join(directory, 'archive.tar');
   const paths = ['clients', 'harness/clients'];
-  await run('git', ['archive', '--output', archive, ...COMMITS.slice(-1), ...paths], { cwd: ROOT });
+  await run('git', ['archive', '--output', archive, RELEASE.commit, ...paths], { cwd: ROOT });
   await run('tar', ['-xf', archive, '-C', directory]);
 }
 

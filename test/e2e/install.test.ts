@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
-import { directoryOf, findReleased } from '../release/compatibility/builds.ts';
-import { COMMITS, TESTED_COMMITS } from '../../harness/util/releases.ts';
+import { findRelease, RELEASE_DIRECTORY } from '../../harness/util/released-build.ts';
 import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';
@@ -17,7 +16,7 @@ let release: string;
 const world = useWorld();
 
 // The first run builds all released versions, which can take longer than a test may.
-beforeAll(findReleased, 900_000);
+beforeAll(findRelease, 900_000);
 
 beforeEach(() => {
   release = `e2e-${world().namespace.slice(-8)}`;
@@ -130,29 +129,26 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
   await expectStillHeld(holding);
 });
 
-test.for(TESTED_COMMITS.filter((commit) => [COMMITS[0], COMMITS.at(-1)].includes(commit)))(
-  'an upgrade from the chart of commit %s keeps every lock',
-  async (commit) => {
-    const before = join(directoryOf(commit), 'charts/leasehold');
-    await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
-    await helm(
-      world(),
-      ...['install', release, before, ...ownValues(world()), '--wait', '--timeout', '150s'],
-      ...['--set', `rbac.applications[0].namespace=${world().namespace}`],
-      ...['--set', `rbac.applications[0].serviceAccounts={${account}}`],
-    );
-    await runByTheChart('by-the-chart', { LOCK: 'a' });
-    await world().runPod('by-itself', 'hold', { LOCK: 'b' });
-    const kept = await world().logs.untilLogged('holds', 2);
-    await helm(
-      world(),
-      ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],
-      ...['--set', 'operator.podLabels.upgraded=yes'],
-    );
-    await eventually('a leader of the new Pods', async () => {
-      const leader = (await world().lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
-      return (await world().podsOf('upgraded=yes')).find((name) => leader.startsWith(name));
-    });
-    for (const line of kept) await expectStillHeld(line);
-  },
-);
+test('an upgrade from the chart of the last release keeps every lock', async () => {
+  const before = join(RELEASE_DIRECTORY, 'charts/leasehold');
+  await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
+  await helm(
+    world(),
+    ...['install', release, before, ...ownValues(world()), '--wait', '--timeout', '150s'],
+    ...['--set', `rbac.applications[0].namespace=${world().namespace}`],
+    ...['--set', `rbac.applications[0].serviceAccounts={${account}}`],
+  );
+  await runByTheChart('by-the-chart', { LOCK: 'a' });
+  await world().runPod('by-itself', 'hold', { LOCK: 'b' });
+  const kept = await world().logs.untilLogged('holds', 2);
+  await helm(
+    world(),
+    ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],
+    ...['--set', 'operator.podLabels.upgraded=yes'],
+  );
+  await eventually('a leader of the new Pods', async () => {
+    const leader = (await world().lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
+    return (await world().podsOf('upgraded=yes')).find((name) => leader.startsWith(name));
+  });
+  for (const line of kept) await expectStillHeld(line);
+});

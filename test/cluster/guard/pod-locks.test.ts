@@ -8,7 +8,8 @@ import { until } from '../../../harness/cluster/helpers.ts';
 import { limitWrites } from '../../../harness/cluster/limit-writes.ts';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { Program } from '../../../harness/process/program.ts';
-import { PACKAGES, findReleased } from '../../release/compatibility/builds.ts';
+import { findRelease } from '../../../harness/util/released-build.ts';
+import { PACKAGES } from '../../release/compatibility/builds.ts';
 import { attempt, createLockWith } from './lock-entries.ts';
 import { jobEntries } from './job-entries.ts';
 import { podEntries } from './pod-entries.ts';
@@ -94,7 +95,7 @@ describe("the operator, with the chart's permissions", () => {
     const removeLimit = await limitWrites(cluster, { ...subject, token }, ['--pod-locks']);
     const flags = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
     program = Program.start(['operator', '--pod-locks', ...flags], { KUBECONFIG: kubeconfig });
-    await Promise.all([program.printed(/"event":"started"/), findReleased()]);
+    await Promise.all([program.printed(/"event":"started"/), findRelease()]);
     return async () => {
       await program.end();
       await removeLimit();

@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
-import { COMMITS, RELEASES, type Release } from '../../../harness/util/releases.ts';
 import * as current from '../../../src/index.ts';
 import { primitives } from '../../integration/any-server/primitives.ts';
 import { manyCallers } from './many-callers.ts';
@@ -25,8 +24,7 @@ function useMutatedNamespace(): void {
 }
 
 async function newestRelease(): Promise<typeof current> {
-  const commit = COMMITS.at(-1) as Release;
-  const directory = await findRelease(commit, RELEASES[commit].build);
+  const directory = await findRelease();
   return (await import(join(directory, 'dist/index.js'))) as typeof current;
 }
 

@@ -5,7 +5,7 @@ import { readLease } from '../../../harness/cluster/helpers.ts';
 import { chart } from '../../../harness/helm/helm.ts';
 import type { World } from '../../../harness/pods/world.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
-import { COMMITS, RELEASES, type Release } from '../../../harness/util/releases.ts';
+import { RELEASE } from '../../../harness/util/releases.ts';
 import { VERSION } from '../../../src/client/version.ts';
 import { expectAfterSync, Site, SYNCED, TIMEOUT_MS, withArgoCd } from './site.ts';
 
@@ -84,9 +84,8 @@ withArgoCd.describe('the chart with all features, under Argo CD', () => {
     });
 
     test('is Synced after an upgrade from the last release, and after its features are turned off', async () => {
-      const [commit] = COMMITS.slice(-1) as [Release];
-      const { version, build } = RELEASES[commit];
-      const released = join(await findRelease(commit, build), chart);
+      const { version } = RELEASE;
+      const released = join(await findRelease(), chart);
       await using site = await Site.open({ otherCharts: [released] });
       const installedChart = (): Promise<string> =>
         site.world.kubectl(

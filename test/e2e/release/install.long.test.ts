@@ -20,11 +20,11 @@ import { World } from '../../../harness/pods/world.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { currentCommit } from '../../../harness/util/commit.ts';
 import { VERSION } from '../../../src/client/version.ts';
-import { directoryOf, findReleased } from '../../release/compatibility/builds.ts';
+import { findRelease } from '../../../harness/util/released-build.ts';
+import { RELEASE } from '../../../harness/util/releases.ts';
 import { installed, needs } from '../../support/conditions.ts';
 import { createLockingPod, finish, shell, untilTurn } from '../locking-pods.ts';
 
-const PREVIOUS = { directory: directoryOf('c7ad11a91b27'), version: '0.10.0' };
 const QEMU = installed('qemu-aarch64-static', 'qemu-user-static');
 const SKOPEO = installed('skopeo');
 const SYFT = { ...installed('syft'), description: 'syft (conda-forge has it)' };
@@ -167,10 +167,9 @@ test('after one helm install, a labelled Job, a Node program and a Python Deploy
 });
 
 test('programs and Pods keep their locks during an upgrade from the previous release and a rollback', async () => {
-  await findReleased();
+  const directory = await findRelease();
   const builder = await findDaemonlessBuilder();
-  const previous = `${registry}/leasehold:${PREVIOUS.version}`;
-  const { directory } = PREVIOUS;
+  const previous = `${registry}/leasehold:${RELEASE.version}`;
   await builder.build({ tag: previous, directory, arguments: await baseImages(builder) });
   await builder.pushIndex(previous, [previous]);
   await sh(

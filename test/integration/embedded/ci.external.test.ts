@@ -47,7 +47,7 @@ function runCiWith(env: NodeJS.ProcessEnv, ...args: string[]) {
   for (const program of ['install', 'npm', 'npx', 'node']) {
     const script = `#!/bin/sh
       env | grep -E '^(FUZZ|CHAOS)_SEED='
-      echo "ran ${program} $* releases=\${LEASEHOLD_RELEASES:-all}"
+      echo "ran ${program} $*"
       [ "$2" != "\${FAILING:-none}" ]`;
     writeFileSync(directory(`.ci/${program}`), script, { mode: 0o755 });
   }
@@ -81,10 +81,10 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     expect(runCi('--full', 'soak', 'clients')).toMatchObject({
       status: 0,
       commands: [
-        'node scripts/install-missing.js releases=all',
-        'install home/.cache/leasehold/conda --full releases=newest',
-        'npm run test:clients releases=newest',
-        'npm run soak releases=all',
+        'node scripts/install-missing.js',
+        'install home/.cache/leasehold/conda --full',
+        'npm run test:clients',
+        'npm run soak',
       ],
     });
   });
@@ -93,7 +93,7 @@ needs(installed('bash')).describe('.ci/run --full', () => {
     ['hosts', '**/*'],
     ['replicas', '*'],
   ])('leaves the tests of %s to the full tier', (step, files) => {
-    const command = `npm run test:cluster -- cluster/${step}/ releases=all`;
+    const command = `npm run test:cluster -- cluster/${step}/`;
     expect(runCi('--full', step).commands).toContain(command);
     const { commands } = runCi();
     expect(commands).not.toContain(command);
@@ -102,9 +102,9 @@ needs(installed('bash')).describe('.ci/run --full', () => {
 
   test('runs each file of the cluster suite that the first tier excludes', () => {
     const [first = '', ...later] = runCi('--full').commands.filter((command) =>
-      /^npm run test:cluster -- (?!--build-only).*releases=(all|newest)$/.test(command),
+      /^npm run test:cluster -- (?!--build-only)/.test(command),
     );
-    const filters = later.flatMap((command) => command.split(' ').slice(4, -1));
+    const filters = later.flatMap((command) => command.split(' ').slice(4));
     const patterns = first.match(/(?<=--exclude )\S+/g) ?? [];
     expect(patterns).not.toEqual([]);
     for (const pattern of patterns) {
@@ -158,7 +158,7 @@ needs(installed('bash')).describe('.ci/run --full', () => {
 
   test('the step properties fails if it finds no property test', () => {
     expect(runCi('--full', 'properties').commands).toContain(
-      'npm test -- --all test/standalone/sum.test.ts releases=all',
+      'npm test -- --all test/standalone/sum.test.ts',
     );
     const { status, stdout } = runCiWith({ PROPERTY: '' }, '--full', 'properties');
     expect(stdout).toContain('has no property tests');
@@ -168,8 +168,7 @@ needs(installed('bash')).describe('.ci/run --full', () => {
   test('each filter of a step matches a test file', () => {
     const args = runCi('--full').commands.flatMap(
       (command) =>
-        /^(?:npm run (?:test:cluster|e2e) --|npx vitest run) (.*) releases=/.exec(command)?.[1] ??
-        [],
+        /^(?:npm run (?:test:cluster|e2e) --|npx vitest run) (.*)/.exec(command)?.[1] ?? [],
     );
     expect(args.length).toBeGreaterThan(10);
     expect(args.flatMap((words) => unmatchedFilters(words.split(' ')))).toEqual([]);
@@ -177,7 +176,7 @@ needs(installed('bash')).describe('.ci/run --full', () => {
 
   test('runs all steps for the ledger', () => {
     const { commands } = runCi('--full');
-    expect(commands).toContain('npm run soak releases=all');
+    expect(commands).toContain('npm run soak');
     expect(runCi('--full', 'ledger').commands).toEqual(commands);
   });
 
@@ -200,12 +199,12 @@ needs(installed('bash')).describe('.ci/run --job', () => {
     expect(listJobs('nightly')).toEqual(listJobs('all').filter(takesSeed));
   });
 
-  test('a job on real nodes first installs the packages, and builds Helm and the releases', () => {
+  test('a job on real nodes first installs the packages, and builds Helm and the last release', () => {
     expect(runCi('--job', 'e2e-release').commands).toEqual([
-      'node scripts/install-missing.js releases=all',
-      'install home/.cache/leasehold/conda --full releases=newest',
-      'npm run test:cluster -- --build-only releases=all',
-      'npm run e2e -- --release releases=all',
+      'node scripts/install-missing.js',
+      'install home/.cache/leasehold/conda --full',
+      'npm run test:cluster -- --build-only',
+      'npm run e2e -- --release',
     ]);
   });
 

@@ -4,23 +4,19 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
-import { TESTED_COMMITS } from '../../../harness/util/releases.ts';
+import { findRelease, RELEASE_DIRECTORY } from '../../../harness/util/released-build.ts';
 import type * as current from '../../../src/index.ts';
-import { directoryOf, findReleased } from './builds.ts';
 import { mixedCrowd, takeTurns } from './mixed-crowd.ts';
 
 const load = createRequire(import.meta.url);
 
-beforeAll(findReleased, 900_000);
+beforeAll(findRelease, 900_000);
 
-it.for(TESTED_COMMITS)(
-  'a crowd of current clients and those of %s takes turns, with growing tokens',
-  async (commit) => {
-    const released = load(join(directoryOf(commit), 'dist/index.js')) as typeof current;
-    const cluster = await sharedCluster();
-    const namespace = await cluster.createNamespace();
-    const kubeconfig = await applicationKubeconfig(cluster, namespace);
-    const clients = await mixedCrowd(released, 48, () => ({ kubeconfig, namespace }));
-    expect(await takeTurns(clients, 'crowded')).toHaveLength(48);
-  },
-);
+it('a crowd of current and released clients takes turns, with growing tokens', async () => {
+  const released = load(join(RELEASE_DIRECTORY, 'dist/index.js')) as typeof current;
+  const cluster = await sharedCluster();
+  const namespace = await cluster.createNamespace();
+  const kubeconfig = await applicationKubeconfig(cluster, namespace);
+  const clients = await mixedCrowd(released, 48, () => ({ kubeconfig, namespace }));
+  expect(await takeTurns(clients, 'crowded')).toHaveLength(48);
+});

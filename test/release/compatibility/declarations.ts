@@ -1,13 +1,13 @@
 import { cpSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
-import { PACKAGES, RELEASE, type Version } from './builds.ts';
+import { PACKAGES, type Version } from './builds.ts';
 
 /**
  * The directory for generated TypeScript files. It is inside the checkout, so that the files can import from the
  * checkout's `node_modules`.
  */
-const DIRECTORY = join(PACKAGES.current, 'written', RELEASE);
+const DIRECTORY = join(PACKAGES.current, 'written');
 
 const OPTIONS: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2024,

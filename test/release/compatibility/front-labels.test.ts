@@ -8,12 +8,11 @@ import type * as Library from '../../../src/index.ts';
 import type * as Testing from '../../../src/testing/index.ts';
 import { BUSY_LOCK, BusyLock } from '../../integration/any-server/busy-lock.ts';
 import { connectionTo } from '../../integration/embedded/connection.ts';
-import { PACKAGES, isSince } from './builds.ts';
+import { PACKAGES } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 /** Unlike `import()`, this loads a build without Vite's slow transformation. */
 const load = createRequire(import.meta.url);
-const RELEASE_HAS_LABELS = isSince('ae1e30f1a704');
 
 it('released clients keep their turn in a queue with front labels, and the released CLI describes the lock', async () => {
   const { ApiServer } = load(join(PACKAGES.current, 'dist/testing/index.js')) as typeof Testing;
@@ -40,10 +39,10 @@ it('released clients keep their turn in a queue with front labels, and the relea
     { holder: 'e', queue: 'fghiyjkzlbc', labels: '' },
     { holder: 'f', queue: 'ghiyjkzlbc', labels: '' },
     { holder: 'g', queue: 'hiyjkzlbc', labels: 'i' },
-    { holder: 'h', queue: 'iyjkzlbc', labels: RELEASE_HAS_LABELS ? 'iy' : 'i' },
-    { holder: 'i', queue: 'yjkzlbc', labels: RELEASE_HAS_LABELS ? 'ijy' : 'ij' },
+    { holder: 'h', queue: 'iyjkzlbc', labels: 'iy' },
+    { holder: 'i', queue: 'yjkzlbc', labels: 'ijy' },
     // One write changes the labels, rejoins, and grants the lock to a released client.
-    { holder: 'y', queue: 'jkzlbci', labels: RELEASE_HAS_LABELS ? 'jky' : 'jk' },
+    { holder: 'y', queue: 'jkzlbci', labels: 'jky' },
   ]);
 
   const { code, output, errors } = await mixed.run('released', 'describe', BUSY_LOCK);
@@ -53,11 +52,10 @@ it('released clients keep their turn in a queue with front labels, and the relea
   expect(waiters.join(''), output).toBe('jkzlbci');
 
   expect(await lock.serve()).toEqual([
-    { holder: 'j', queue: 'kzlbci', labels: RELEASE_HAS_LABELS ? 'jkz' : 'jk' },
-    { holder: 'k', queue: 'zlbci', labels: RELEASE_HAS_LABELS ? 'klz' : 'kl' },
-    { holder: 'z', queue: 'lbci', labels: RELEASE_HAS_LABELS ? 'blz' : 'bl' },
-    // A release without labels keeps them unchanged, so `c` gets its label one handover later.
-    { holder: 'l', queue: 'bci', labels: RELEASE_HAS_LABELS ? 'bcl' : 'bl' },
+    { holder: 'j', queue: 'kzlbci', labels: 'jkz' },
+    { holder: 'k', queue: 'zlbci', labels: 'klz' },
+    { holder: 'z', queue: 'lbci', labels: 'blz' },
+    { holder: 'l', queue: 'bci', labels: 'bcl' },
     { holder: 'b', queue: 'ci', labels: 'bc' },
     { holder: 'c', queue: 'i', labels: 'c' },
     { holder: 'i', queue: '', labels: '' },

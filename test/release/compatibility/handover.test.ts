@@ -2,7 +2,7 @@ import { assert, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { childrenOf } from '../../../harness/process/program.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import { leaseApi, MAX_TIMEOUT_MS } from '../../../src/kube/lease/lease-api.ts';
-import { BOTH_WAYS, isSince, VERSIONS, type Version } from './builds.ts';
+import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 /** A TTL that is longer than any test, so that no test can pass just because a session expired. */
@@ -53,7 +53,7 @@ describe.for(BOTH_WAYS)(
       await json(to, 'resign', 'mixed', '--force', '--yes');
       const read = await api.get('mixed');
       assert(read.kind === 'done');
-      expect(read.body.spec?.holderIdentity).toBe(isSince('351b9b4ef85a') ? undefined : '');
+      expect(read.body.spec?.holderIdentity).toBeUndefined();
     });
 
     it('after a lock server crashes, its successor waits for the clients that are listed in the Lease', async () => {

@@ -9,13 +9,11 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
-import { onlyIf } from '../../support/conditions.ts';
-import { isSince, type Version } from './builds.ts';
+import type { Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const JOBS = '/apis/batch/v1/namespaces/default/jobs';
-const HAS_JOB_LOCKS = isSince('ae1e30f1a704');
 
 let server: Cluster;
 let cluster: MixedCluster;
@@ -45,9 +43,8 @@ beforeAll(async () => {
 });
 
 function startOperator(version: Version): Program {
-  const flags = version === 'current' || HAS_JOB_LOCKS ? ['--job-locks'] : [];
   const words = ['operator', '--kubeconfig', kubeconfig, '--port', '0', '--pod-locks'];
-  const operator = cluster.start(version, ...words, ...flags);
+  const operator = cluster.start(version, ...words, '--job-locks');
   onTestFinished(async () => {
     await operator.end();
   });
@@ -125,68 +122,27 @@ it('a released client grants the lock to a Job, and waits for all its Pods and b
   expect(await acquiring).toBeGreaterThan(later);
 });
 
-onlyIf(HAS_JOB_LOCKS).test(
-  'a Job keeps its lock between its Pods through a rollback and an upgrade',
-  async () => {
-    let operator = startOperator('current');
-    const client = await cluster.join('released', 'waiter');
-    const createPod = await createJob('retried');
-    let pod = 'initial';
-    await createPod(pod);
-    let token = await tokenOf(pod);
-    const acquiring = client.call('lock', 'retried');
-    await client.call('waits', 'retried');
+it('a Job keeps its lock between its Pods through a rollback and an upgrade', async () => {
+  let operator = startOperator('current');
+  const client = await cluster.join('released', 'waiter');
+  const createPod = await createJob('retried');
+  let pod = 'initial';
+  await createPod(pod);
+  let token = await tokenOf(pod);
+  const acquiring = client.call('lock', 'retried');
+  await client.call('waits', 'retried');
 
-    for (const version of ['released', 'current'] as const) {
-      await endPod(pod);
-      await operator.end();
-      operator = startOperator(version);
-      pod = `under-${version}`;
-      await createPod(pod);
-      expect(await tokenOf(pod)).toBeGreaterThan(token);
-      token = await tokenOf(pod);
-      await untilEntries('retried', [pod], ['client']);
-    }
+  for (const version of ['released', 'current'] as const) {
     await endPod(pod);
-    await server.expect('DELETE', `${JOBS}/retried`);
-    expect(await acquiring).toBeGreaterThan(token);
-  },
-);
-
-onlyIf(isSince('0a7593e4966a') && !HAS_JOB_LOCKS).test(
-  'after a rollback, each running Pod of a Job keeps the lock, and further Pods queue',
-  async () => {
-    let operator = startOperator('current');
-    const switchTo = async (version: Version): Promise<void> => {
-      await operator.end();
-      operator = startOperator(version);
-    };
-    const client = await cluster.join('released', 'waiter');
-    const createPod = await createJob('rollback');
-    for (const pod of ['a', 'b']) await createPod(pod);
-    const token = await tokenOf('b');
-    const acquiring = client.call('lock', 'rollback');
-    await client.call('waits', 'rollback');
-
-    await switchTo('released');
-    await endPod('a');
-    await createPod('c');
-    await untilEntries('rollback', ['b'], ['client', 'c']);
-
-    // After another upgrade, the queued Pod joins its Job.
-    await switchTo('current');
-    expect(await tokenOf('c')).toBe(token);
-    await endPod('b');
-    await untilEntries('rollback', ['c'], ['client']);
-    await endPod('c');
-
-    // The released operator does not keep the lock for a Job without a Pod.
-    await switchTo('released');
-    const own = await acquiring;
-    expect(own).toBeGreaterThan(token);
-    await createPod('d');
-    await untilEntries('rollback', ['client'], ['d']);
-    await client.call('release', 'rollback');
-    expect(await tokenOf('d')).toBeGreaterThan(own);
-  },
-);
+    await operator.end();
+    operator = startOperator(version);
+    pod = `under-${version}`;
+    await createPod(pod);
+    expect(await tokenOf(pod)).toBeGreaterThan(token);
+    token = await tokenOf(pod);
+    await untilEntries('retried', [pod], ['client']);
+  }
+  await endPod(pod);
+  await server.expect('DELETE', `${JOBS}/retried`);
+  expect(await acquiring).toBeGreaterThan(token);
+});

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Program } from '../../../harness/process/program.ts';
 import { useTools } from '../../cluster/chart/fixture.ts';
 import { testWritesOf } from '../../cluster/chart/limit-writes/scenarios.ts';
-import { isSince, PACKAGES } from './builds.ts';
+import { PACKAGES } from './builds.ts';
 
 const MAIN = join(PACKAGES.released, 'dist/cli/main.js');
 
@@ -11,5 +11,4 @@ useTools();
 
 testWritesOf({
   start: (args, environment) => Program.spawn(process.execPath, [MAIN, ...args], environment),
-  isSince,
 });

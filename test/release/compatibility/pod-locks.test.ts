@@ -12,14 +12,12 @@ import { isPodSession, podOfEntry } from '../../../src/protocol/pod-lock/entry.t
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { isSessionRevoked } from '../../../src/protocol/session-lease.ts';
-import { onlyIf } from '../../support/conditions.ts';
-import { BOTH_WAYS, isSince, PACKAGES } from './builds.ts';
+import { BOTH_WAYS, PACKAGES } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 import { mixedCrowd, takeTurns } from './mixed-crowd.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
-const HAS_POD_LOCKS = isSince('0a7593e4966a');
 
 let cluster: MixedCluster;
 let transport: Transport;
@@ -131,7 +129,7 @@ it('a released client waits behind a Pod and grants the lock to a Pod, and the t
   expect(await tokenOf('second')).toBeGreaterThan(own);
 });
 
-it.for(HAS_POD_LOCKS ? (['current', 'released'] as const) : (['current'] as const))(
+it.for(['current', 'released'] as const)(
   'a crowd of both versions takes its turns between two Pods of the %s operator',
   async (version) => {
     const lock = `crowded-${version}`;
@@ -197,37 +195,34 @@ it('a released operator leaves the session of a Pod alone when its container res
   expect((await recordOf('reports')).holders).toEqual(before.holders);
 });
 
-onlyIf(HAS_POD_LOCKS).test(
-  'an upgrade and a rollback of the operator keep the holder and the order of Pods',
-  async () => {
-    const pods = ['turn-0', 'turn-1', 'turn-2', 'turn-3', 'turn-4', 'turn-5'];
-    const versions = ['released', 'current', 'released', 'current'] as const;
-    const toCreate = [...pods];
-    let lastToken = 0n;
-    for (const [turn, version] of versions.entries()) {
-      // Each operator releases a holder that the other version has ungated, and queues Pods for that version.
-      const operator = startOperator(version, '--pod-locks');
-      for (const name of toCreate.splice(0, turn === 0 ? 3 : 1)) {
-        await createPod(name, 'turns', { terminationGracePeriodSeconds: 0 });
-      }
-      const holder = Math.max(0, turn - 1);
-      await tokenOf(pods[holder] ?? '');
-      await expect.poll(() => podsIn('turns')).toEqual(pods.slice(holder, turn + 3));
-      for (const name of pods.slice(holder + 1, turn + 3)) expect(await isGated(name)).toBe(true);
-      if (turn > 0) {
-        await send('PATCH', `${PODS}/${pods[holder] ?? ''}/status`, {
-          status: { phase: 'Succeeded' },
-        });
-      }
-      const token = await tokenOf(pods[turn] ?? '');
-      expect(token).toBeGreaterThan(lastToken);
-      lastToken = token;
-      await operator.end();
+it('an upgrade and a rollback of the operator keep the holder and the order of Pods', async () => {
+  const pods = ['turn-0', 'turn-1', 'turn-2', 'turn-3', 'turn-4', 'turn-5'];
+  const versions = ['released', 'current', 'released', 'current'] as const;
+  const toCreate = [...pods];
+  let lastToken = 0n;
+  for (const [turn, version] of versions.entries()) {
+    // Each operator releases a holder that the other version has ungated, and queues Pods for that version.
+    const operator = startOperator(version, '--pod-locks');
+    for (const name of toCreate.splice(0, turn === 0 ? 3 : 1)) {
+      await createPod(name, 'turns', { terminationGracePeriodSeconds: 0 });
     }
-  },
-);
+    const holder = Math.max(0, turn - 1);
+    await tokenOf(pods[holder] ?? '');
+    await expect.poll(() => podsIn('turns')).toEqual(pods.slice(holder, turn + 3));
+    for (const name of pods.slice(holder + 1, turn + 3)) expect(await isGated(name)).toBe(true);
+    if (turn > 0) {
+      await send('PATCH', `${PODS}/${pods[holder] ?? ''}/status`, {
+        status: { phase: 'Succeeded' },
+      });
+    }
+    const token = await tokenOf(pods[turn] ?? '');
+    expect(token).toBeGreaterThan(lastToken);
+    lastToken = token;
+    await operator.end();
+  }
+});
 
-it('a Pod stays gated if a released client grants it a paused lock', async () => {
+it('a Pod stays gated if a released client releases its paused lock', async () => {
   startOperator('current', '--pod-locks');
   const client = await cluster.join('released', 'unaware');
   const run = (...words: string[]) => cluster.start('current', ...words, '--yes').finished;
@@ -236,9 +231,7 @@ it('a Pod stays gated if a released client grants it a paused lock', async () =>
   await createPod('granted', 'paused');
   await expect.poll(() => podsIn('paused')).toEqual(['granted']);
   await client.call('release', 'paused');
-  // Version 0.3.0 knows pauses, and grants nothing.
-  const granted = isSince('8df0b695f229') ? [] : [{ name: 'granted' }];
-  expect((await recordOf('paused')).holders.map(podOfEntry)).toMatchObject(granted);
+  expect((await recordOf('paused')).holders).toEqual([]);
 
   // The second Pod is queued by a reconcile that began after the operator had seen the grant.
   for (const name of ['later', 'last']) {
@@ -251,87 +244,74 @@ it('a Pod stays gated if a released client grants it a paused lock', async () =>
 });
 
 for (const [writer, reader] of BOTH_WAYS) {
-  const since030 = onlyIf(isSince('8df0b695f229'));
+  it(`the ${reader} operator ends a hold by the until=exited: that the ${writer} one wrote`, async () => {
+    const [lock, holder, next] = [`exited-${writer}`, `meshed-${writer}`, `next-${writer}`];
+    const first = startOperator(writer, '--pod-locks');
+    const containers = ['main', 'proxy'].map((name) => ({ name, image: 'x' }));
+    const until = { 'leasehold.dev/until': 'exited:main' };
+    await createPod(holder, lock, { containers, restartPolicy: 'Never' }, until);
+    const token = await tokenOf(holder);
+    await first.end();
+    const [entry] = (await recordOf(lock)).holders;
+    expect(entry?.text.split(' ')).toEqual(
+      expect.arrayContaining(['in=default', 'until=exited:main']),
+    );
 
-  since030.test(
-    `the ${reader} operator ends a hold by the until=exited: that the ${writer} one wrote`,
-    async () => {
-      const [lock, holder, next] = [`exited-${writer}`, `meshed-${writer}`, `next-${writer}`];
-      const first = startOperator(writer, '--pod-locks');
-      const containers = ['main', 'proxy'].map((name) => ({ name, image: 'x' }));
-      const until = { 'leasehold.dev/until': 'exited:main' };
-      await createPod(holder, lock, { containers, restartPolicy: 'Never' }, until);
-      const token = await tokenOf(holder);
-      await first.end();
-      const [entry] = (await recordOf(lock)).holders;
-      expect(entry?.text.split(' ')).toEqual(
-        expect.arrayContaining(['in=default', 'until=exited:main']),
-      );
+    startOperator(reader, '--pod-locks');
+    await createPod(next, lock);
+    await expect.poll(() => podsIn(lock)).toEqual([holder, next]);
+    const containerStatuses = [exited('main'), running('proxy')];
+    await send('PATCH', `${PODS}/${holder}/status`, {
+      status: { phase: 'Running', containerStatuses },
+    });
+    expect(await tokenOf(next)).toBeGreaterThan(token);
+  });
 
-      startOperator(reader, '--pod-locks');
-      await createPod(next, lock);
-      await expect.poll(() => podsIn(lock)).toEqual([holder, next]);
-      const containerStatuses = [exited('main'), running('proxy')];
-      await send('PATCH', `${PODS}/${holder}/status`, {
-        status: { phase: 'Running', containerStatuses },
-      });
-      expect(await tokenOf(next)).toBeGreaterThan(token);
-    },
-  );
+  it(`the ${reader} operator restores a Pod's own permits, which the ${writer} one lowered`, async () => {
+    const lock = `permits-${writer}`;
+    const pod = (role: string) => `${role}-${writer}`;
+    const create = (role: string, permits: string) =>
+      createPod(pod(role), lock, {}, { 'leasehold.dev/permits': permits });
+    const first = startOperator(writer, '--pod-locks');
+    await create('strict', '2');
+    await tokenOf(pod('strict'));
+    await create('lax', '3');
+    await tokenOf(pod('lax'));
+    await first.end();
+    const lax = (await recordOf(lock)).holders.find((one) => podOfEntry(one)?.name === pod('lax'));
+    expect(lax?.text.split(' ')).toEqual(expect.arrayContaining(['of=2', 'permits=3']));
 
-  since030.test(
-    `the ${reader} operator restores a Pod's own permits, which the ${writer} one lowered`,
-    async () => {
-      const lock = `permits-${writer}`;
-      const pod = (role: string) => `${role}-${writer}`;
-      const create = (role: string, permits: string) =>
-        createPod(pod(role), lock, {}, { 'leasehold.dev/permits': permits });
-      const first = startOperator(writer, '--pod-locks');
-      await create('strict', '2');
-      await tokenOf(pod('strict'));
-      await create('lax', '3');
-      await tokenOf(pod('lax'));
-      await first.end();
-      const lax = (await recordOf(lock)).holders.find(
-        (one) => podOfEntry(one)?.name === pod('lax'),
-      );
-      expect(lax?.text.split(' ')).toEqual(expect.arrayContaining(['of=2', 'permits=3']));
+    startOperator(reader, '--pod-locks');
+    await send('PATCH', `${PODS}/${pod('strict')}/status`, { status: { phase: 'Succeeded' } });
+    for (const role of ['second', 'third']) {
+      await create(role, '3');
+      await tokenOf(pod(role));
+    }
+    expect((await recordOf(lock)).holders.map(({ of }) => of)).toEqual([3, 3, 3]);
+  });
 
-      startOperator(reader, '--pod-locks');
-      await send('PATCH', `${PODS}/${pod('strict')}/status`, { status: { phase: 'Succeeded' } });
-      for (const role of ['second', 'third']) {
-        await create(role, '3');
-        await tokenOf(pod(role));
-      }
-      expect((await recordOf(lock)).holders.map(({ of }) => of)).toEqual([3, 3, 3]);
-    },
-  );
+  it(`the ${reader} operator releases a term whose Pod the ${writer} library named`, async () => {
+    const name = `leader-${writer}`;
+    const { metadata } = await send<Lease>('POST', PODS, {
+      metadata: { name },
+      spec: { containers: [{ name: 'main', image: 'x' }] },
+    });
+    const pod = { name, uid: metadata.uid ?? '' };
+    const leader = await cluster.join(writer, 'anonymous', undefined, { pod });
+    await leader.call('lead', name, '');
+    await leader.kill();
+    const read = () => send<Lease>('GET', `${LEASES}/${name}`);
+    expect(leaderPodOf(await read())).toEqual({ uid: pod.uid, container: 'main' });
 
-  since030.test(
-    `the ${reader} operator releases a term whose Pod the ${writer} library named`,
-    async () => {
-      const name = `leader-${writer}`;
-      const { metadata } = await send<Lease>('POST', PODS, {
-        metadata: { name },
-        spec: { containers: [{ name: 'main', image: 'x' }] },
-      });
-      const pod = { name, uid: metadata.uid ?? '' };
-      const leader = await cluster.join(writer, 'anonymous', undefined, { pod });
-      await leader.call('lead', name, '');
-      await leader.kill();
-      const read = () => send<Lease>('GET', `${LEASES}/${name}`);
-      expect(leaderPodOf(await read())).toEqual({ uid: pod.uid, container: 'main' });
-
-      // Timestamps have only seconds, and the termination must follow the last renewal.
-      const killedAt = second(0);
-      await eventually('the next second', () => second(0) > killedAt);
-      // An operator that misses the report would first wait for a missed renewal.
-      await untilSynced(startOperator(reader));
-      const containerStatuses = [exited('main')];
-      await send('PATCH', `${PODS}/${name}/status`, {
-        status: { phase: 'Running', containerStatuses },
-      });
-      await expect.poll(async () => (await read()).spec?.holderIdentity ?? '').toBe('');
-    },
-  );
+    // Timestamps have only seconds, and the termination must follow the last renewal.
+    const killedAt = second(0);
+    await eventually('the next second', () => second(0) > killedAt);
+    // An operator that misses the report would first wait for a missed renewal.
+    await untilSynced(startOperator(reader));
+    const containerStatuses = [exited('main')];
+    await send('PATCH', `${PODS}/${name}/status`, {
+      status: { phase: 'Running', containerStatuses },
+    });
+    await expect.poll(async () => (await read()).spec?.holderIdentity ?? '').toBe('');
+  });
 }

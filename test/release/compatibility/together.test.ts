@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
-import { BOTH_WAYS, isSince, RELEASE } from './builds.ts';
+import { BOTH_WAYS } from './builds.ts';
 import { MixedCluster, SHORT_TTL_SECONDS, type Application } from './mixed-cluster.ts';
 import { itSharesLocks } from './shared-locks.ts';
 
@@ -43,9 +43,8 @@ it('a process with a new number of permits shares the resized limit with a relea
   await last.call('waits', 'gpus');
   await old.call('release', 'gpus');
   await seventh;
-  const eighth = old.call('permits', 'gpus', 1, 4);
-  if (isSince('c2038838d399')) await eighth.then(() => old.call('release', 'gpus'));
-  else await expect(eighth).rejects.toThrow(/6 permits/);
+  await old.call('permits', 'gpus', 1, 4);
+  await old.call('release', 'gpus');
   await Promise.all([next, last].map((one) => one.call('release', 'gpus')));
   await next.call('resize', 'gpus', 4, 4);
 });
@@ -62,8 +61,7 @@ it('a released process retries a job whose schedule has changed, and keeps that 
   expect(await hasChanged()).toBe(false);
   await next.call('reschedule', 'moved', cron);
   await eventually('the changed schedule', hasChanged);
-  // Version 0.1.0 reads the job, but has no retries.
-  expect(await old.call('failDaily', 'moved')).toBe(RELEASE !== 'ecec1ab33d83');
+  expect(await old.call('failDaily', 'moved')).toBe(true);
   expect(await hasChanged()).toBe(true);
 });
 
@@ -75,8 +73,6 @@ describe.for(BOTH_WAYS)(
     /** Adds the first process's version to a name, so that the two runs of this suite use different Leases. */
     const named = (name: string): string => `${name}-${first}`;
     const [older, younger] = [named('older'), named('younger')];
-    /** Whether both versions retry failed jobs. Version 0.1.0 (commit ecec1ab33d83) does not. */
-    const bothRetry = RELEASE !== 'ecec1ab33d83';
 
     beforeAll(async () => {
       [a, b] = await Promise.all([cluster.join(first, older), cluster.join(second, younger)]);
@@ -125,8 +121,7 @@ describe.for(BOTH_WAYS)(
     it('retry a failed job only if the failed run came from a version that supports retries', async () => {
       const job = named('failing');
       expect(await a.call('failDaily', job)).toBe(true);
-      expect(await b.call('failDaily', job)).toBe(bothRetry);
-      expect(await a.call('failDaily', job)).toBe(!bothRetry && first === 'current');
+      expect(await b.call('failDaily', job)).toBe(true);
       expect(await a.call('failDaily', job)).toBe(false);
     });
 

@@ -3,15 +3,14 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Worker } from '../../../harness/process/worker.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
-import { commitOf, RELEASES } from '../../../harness/util/releases.ts';
+import { RELEASE } from '../../../harness/util/releases.ts';
 import { BREAKS } from '../../release/breaks.ts';
 import { explains, type Approval } from './approval.ts';
-import { APPROVED, APPROVED_SINCE } from './approved.ts';
+import { APPROVED } from './approved.ts';
 import { EXEMPT, gapsOf } from './exempt.ts';
 import { differencesOf, samplesOf, type Difference, type Facts } from './facts.ts';
 
-const USAGE =
-  'Usage: npm run compare -- [--full] [--from VERSION] [--to VERSION] [--seeds N] [PATTERN]';
+const USAGE = 'Usage: npm run compare -- [--full] [--seeds N] [PATTERN]';
 /** One seed can be luck, so a difference counts only if it holds for this many. */
 const SEEDS_TO_CONFIRM = '5';
 /** A rare event needs more seeds to yield that many times. After this multiple, its difference counts anyway. */
@@ -21,12 +20,10 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     full: { type: 'boolean', default: false },
-    from: { type: 'string' },
-    to: { type: 'string' },
     seeds: { type: 'string', default: SEEDS_TO_CONFIRM },
   },
 });
-const { full, from = RELEASES[APPROVED_SINCE].version, to } = values;
+const { full } = values;
 const seeds = Number(values.seeds);
 if (!(seeds >= 1)) exitWithUsage('--seeds must be 1 or more.');
 const [pattern] = positionals;
@@ -41,13 +38,13 @@ const used = new Set<Approval>();
 if (pattern === undefined) await checkCoverage();
 
 await using stack = new AsyncDisposableStack();
-const workers = [await start(from), await start(to)] as const;
+const workers = [start(await findRelease()), start(undefined)] as const;
 const [all] = await onBoth<string[]>('list', full);
 const programs = all.filter((name) => new RegExp(pattern ?? '').test(name));
 if (programs.length === 0) exitWithUsage(`No program matches. The programs:\n${all.join('\n')}`);
 
 console.log(
-  `Comparing ${to ?? 'the checkout'} with ${from} in ${String(programs.length)} programs.`,
+  `Comparing the checkout with ${RELEASE.version} in ${String(programs.length)} programs.`,
 );
 let failures = 0;
 for (const program of programs) report(program, await compare(program));
@@ -59,7 +56,7 @@ for (const { kind, change } of used) console.log(`\nListed ${kind}: ${change}`);
 for (const { change } of unused) console.log(`\nListed, but not found: ${change}`);
 console.log(`\n${String(failures)} programs have a difference that is not listed.`);
 if (failures > 0 || unused.length > 0) {
-  console.log('Restore the behaviour, or update test/standalone/comparison/approved.ts.');
+  console.log('Restore the behaviour, or list the difference: see CONTRIBUTING.md.');
   process.exitCode = 1;
 }
 
@@ -72,15 +69,13 @@ async function checkCoverage(): Promise<void> {
   process.exit(1);
 }
 
-/** @param version - a released version, or undefined for the checkout */
-async function start(version: string | undefined): Promise<Worker> {
-  const commit = version === undefined ? undefined : commitOf(version);
-  if (version !== undefined && !commit) exitWithUsage(`${version} is no released version.`);
+/** @param build - the directory of the release, or undefined for the checkout */
+function start(build: string | undefined): Worker {
   const worker = new Worker(join(import.meta.dirname, 'worker.ts'), [], {
     NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
     // A released package has no NestJS beside it, and must share the copy that starts the application.
     NODE_PATH: join(import.meta.dirname, '../../../node_modules'),
-    LEASEHOLD_COMPARED_BUILD: commit && (await findRelease(commit, RELEASES[commit].build)),
+    LEASEHOLD_COMPARED_BUILD: build,
   });
   stack.defer(() => worker.kill());
   return worker;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Worker } from '../../../harness/process/worker.ts';
 import type { AnyCell, Cell } from './cells.ts';
-import type { Score } from './verdict.ts';
+import { meanOf, type Score } from './verdict.ts';
 
 export interface Result extends Score {
   /** The calls that had released their lock 5 s after the last call began. */
@@ -30,6 +30,13 @@ export class Build implements AsyncDisposable {
 
   score(cell: AnyCell, seed: number): Promise<Score> {
     return this.#call('incident' in cell ? 'recover' : 'run', cell, seed);
+  }
+
+  /** The mean over the first `seeds` seeds. */
+  async meanScore(cell: AnyCell, seeds: number): Promise<Score> {
+    const runs: Score[] = [];
+    for (let seed = 1; seed <= seeds; seed += 1) runs.push(await this.score(cell, seed));
+    return meanOf(runs);
   }
 
   #call<T>(method: string, cell: AnyCell, seed: number): Promise<T> {

@@ -1,17 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { COMMITS } from '../../../harness/util/releases.ts';
 import { explains, type Approval } from '../comparison/approval.ts';
-import { APPROVED, APPROVED_SINCE } from '../comparison/approved.ts';
+import { APPROVED } from '../comparison/approved.ts';
 import { loadBuild } from '../comparison/build.ts';
 import { gapsOf } from '../comparison/exempt.ts';
 import { differencesOf, samplesOf, type Facts } from '../comparison/facts.ts';
 import { calls } from '../comparison/programs/calls.ts';
-
-it('the list of differences starts at the newest release', () => {
-  expect(APPROVED_SINCE).toBe(COMMITS.at(-1));
-});
 
 it('each listed correction names a test that exists', () => {
   const missing = APPROVED.filter((one) => one.kind === 'correction').filter(

@@ -6,5 +6,4 @@ useTools();
 
 testWritesOf({
   start: (args, environment) => Program.start(args, environment),
-  isSince: () => true,
 });

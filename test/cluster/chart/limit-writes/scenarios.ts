@@ -11,9 +11,7 @@ import { leasePath, readLease } from '../../../../harness/cluster/helpers.ts';
 import { PolicyDenials } from '../../../../harness/cluster/policy-denials.ts';
 import { chart } from '../../../../harness/helm/helm.ts';
 import { eventually, type Program } from '../../../../harness/process/program.ts';
-import type { Release } from '../../../../harness/util/releases.ts';
 import { reportEnd } from '../../../integration/any-server/kubelet.ts';
-import { onlyIf } from '../../../support/conditions.ts';
 import { ChartCluster } from '../installed.ts';
 import { gatesOf, namespaceForPods, newPod, podsPath, type Pod } from '../pod-locks/pods.ts';
 import { DISABLED, ENABLED, election, now, type Labels } from './objects.ts';
@@ -35,8 +33,6 @@ const SHORT_SECONDS = 3;
 
 interface OperatorUnderTest {
   start(args: readonly string[], environment: { KUBECONFIG: string }): Program;
-  /** Whether the operator is this release or a later one. */
-  isSince(release: Release): boolean;
 }
 
 let site: ChartCluster;
@@ -90,29 +86,22 @@ export function testWritesOf(operator: OperatorUnderTest): void {
       await untilDeleted(namespace, 'database');
     });
 
-    onlyIf(operator.isSince('8df0b695f229')).test(
-      "releases leasehold's election, which has no label",
-      async () => {
-        const namespace = await newNamespace();
-        await create(namespace, election('own', { podUid: await createPod(namespace) }));
-        await endContainer(namespace);
-        await untilVacant(namespace, 'own');
-      },
-    );
+    test("releases leasehold's election, which has no label", async () => {
+      const namespace = await newNamespace();
+      await create(namespace, election('own', { podUid: await createPod(namespace) }));
+      await endContainer(namespace);
+      await untilVacant(namespace, 'own');
+    });
 
-    // Earlier versions leave the expired Leases of a lost node alone.
-    onlyIf(operator.isSince('351b9b4ef85a')).test(
-      'ends the session and the term of a lost node',
-      async () => {
-        const namespace = await newNamespace();
-        const podUid = await createPod(namespace);
-        await createHeldLock(namespace, podUid, SHORT_SECONDS);
-        await create(namespace, election('own', { podUid, seconds: SHORT_SECONDS }));
-        await loseNode(namespace);
-        await untilVacant(namespace, 'own');
-        await untilLockIsFreed(namespace);
-      },
-    );
+    test('ends the session and the term of a lost node', async () => {
+      const namespace = await newNamespace();
+      const podUid = await createPod(namespace);
+      await createHeldLock(namespace, podUid, SHORT_SECONDS);
+      await create(namespace, election('own', { podUid, seconds: SHORT_SECONDS }));
+      await loseNode(namespace);
+      await untilVacant(namespace, 'own');
+      await untilLockIsFreed(namespace);
+    });
   });
 
   describe("with another library's elections, the operator", () => {
