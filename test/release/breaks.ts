@@ -31,6 +31,7 @@ export const BREAKS: readonly Break[] = [
   // The sidecar, its clients and the fences
 
   // Kubeconfigs and command lines
+  { step: 'A kubeconfig has at most 10 MiB.' },
 
   // Commands under a lock
 

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, resolve, sep } from 'node:path';
 import { textOf } from '../../util/errors.ts';
@@ -12,7 +12,7 @@ import {
   type Fields,
   type Shape,
 } from './kubeconfig-fields.ts';
-import { parseYaml } from './kubeconfig-yaml.ts';
+import { MAX_BYTES, parseYaml } from './kubeconfig-yaml.ts';
 
 /** Values that override those of the selected kubeconfig context. */
 export interface KubeconfigOverrides {
@@ -190,7 +190,7 @@ function noClusterError(source: string, why: string): Error {
 function readDocument(path: string, needed: boolean): Fields | undefined {
   let document: unknown;
   try {
-    document = parseYaml(readFileSync(path));
+    document = parseYaml(readAtMost(path, MAX_BYTES + 1));
   } catch (error) {
     if (!needed && (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw configError(`kubeconfig ${path}`, textOf(error), error);
@@ -199,6 +199,22 @@ function readDocument(path: string, needed: boolean): Fields | undefined {
     throw configError(`kubeconfig ${path}`, 'is not a kubeconfig');
   }
   return document ?? {};
+}
+
+/** Does not rely on the file's size, because a pipe such as `<(vault read ...)` has none. */
+function readAtMost(path: string, limit: number): Buffer {
+  const buffer = Buffer.allocUnsafe(limit);
+  const file = openSync(path, 'r');
+  try {
+    let length = 0;
+    for (;;) {
+      const count = readSync(file, buffer, length, limit - length, null);
+      length += count;
+      if (count === 0 || length === limit) return buffer.subarray(0, length);
+    }
+  } finally {
+    closeSync(file);
+  }
 }
 
 function merge(into: Kubeconfig, document: Fields, file: string): void {

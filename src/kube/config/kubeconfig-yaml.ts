@@ -1,4 +1,4 @@
-import { TextDecoder } from 'node:util';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import {
   CORE_SCHEMA,
   NOT_RESOLVED,
@@ -13,6 +13,10 @@ import {
   mergeTag,
   type ScalarTagDefinition,
 } from 'js-yaml';
+
+/** The maximum size of a kubeconfig, both as a file and with its aliases expanded. */
+export const MAX_BYTES = 10 * 2 ** 20;
+const MAX_SIZE_TEXT = `${String(MAX_BYTES / 2 ** 20)} MiB`;
 
 /** A YAML number or boolean, together with its original text. */
 export class Unquoted {
@@ -62,8 +66,17 @@ function unquoted(tag: ScalarTagDefinition): ScalarTagDefinition {
  * @throws Error whose message never quotes the file, as it may contain credentials
  */
 export function parseYaml(bytes: Buffer): unknown {
-  const yaml = new TextDecoder(encodingOf(bytes)).decode(bytes);
+  if (bytes.length > MAX_BYTES) throw new Error(`is larger than ${MAX_SIZE_TEXT}`);
+  const yaml = legacyHookDecode(bytes);
   if (yaml.includes('\0')) throw new Error('is neither UTF-8 nor UTF-16 with a byte-order mark');
+  const document = firstDocument(yaml);
+  if (expandedSize(document, new Map()) > MAX_BYTES) {
+    throw new Error(`has aliases that expand to more than ${MAX_SIZE_TEXT}`);
+  }
+  return document;
+}
+
+function firstDocument(yaml: string): unknown {
   try {
     return loadAll(yaml, { schema: SCHEMA, json: true })[0] ?? undefined;
   } catch (error) {
@@ -74,7 +87,20 @@ export function parseYaml(bytes: Buffer): unknown {
   }
 }
 
-function encodingOf([first, second]: Buffer): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
+/**
+ * Counts the bytes of all keys and scalars, and one for each value, as if each alias were a copy. The parser shares an
+ * anchor's value between its aliases, but the JSON for an exec plugin would repeat it.
+ */
+function expandedSize(value: unknown, sizes: Map<object, number>): number {
+  const scalar = text(value);
+  if (typeof scalar === 'string') return 1 + Buffer.byteLength(scalar);
+  if (typeof value !== 'object' || value === null) return 1;
+  const known = sizes.get(value);
+  if (known !== undefined) return known;
+  // A collection that contains itself expands without end.
+  sizes.set(value, Infinity);
+  let size = Array.isArray(value) ? 1 : 1 + Buffer.byteLength(Object.keys(value).join(''));
+  for (const item of Object.values(value)) size += expandedSize(item, sizes);
+  sizes.set(value, size);
+  return size;
 }
