@@ -78,8 +78,7 @@ export function firstTry(
  * Returns the next retry of the most recently started run. If the record shows that run as unfinished, the caller must
  * first prove that the run's process is dead.
  *
- * A run is retried only if its stored data has a `retries` field. Jobs without retries do not store that field, and
- * neither does leasehold 0.1.0.
+ * A run is retried only if its stored data has a `retries` field. Jobs without retries do not store that field.
  *
  * @returns undefined if the run succeeded or timed out, if a pause prevents the retry, or if no retries or no time
  *   remain

@@ -9,10 +9,7 @@ import type { Timing } from './ticks.ts';
 export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
 export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
 export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
-/**
- * The history, pause, trigger and schedule change have their own annotations, for compatibility with leasehold 0.1.0.
- * That version preserves unknown annotations, but drops unknown fields inside the annotations `plan`, `run` and `last`.
- */
+/** The history, pause, trigger and change have their own annotations, so that a write of a run leaves them alone. */
 export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';

@@ -26,7 +26,7 @@ export interface EntryPod {
   readonly uid: string;
   /** The Pod's `terminationGracePeriodSeconds`. It is needed after the Pod is deleted. */
   readonly graceSeconds: number;
-  /** The namespace of the lock that the entry was written to. Entries of older operators have none. */
+  /** The namespace of the lock that the entry was written to. A stored entry may lack it, and lasts as long as its Pod. */
   readonly lockNamespace?: string;
   readonly untilReady: boolean;
   readonly untilExited: string | undefined;

@@ -87,7 +87,7 @@ export function podLockStates({
 
 /**
  * Whether an entry was copied from a lock of another namespace, as a restore from a backup does. Undefined if that is
- * unknown, because the entry is of an older operator, and its Pod is in another namespace and was not read.
+ * unknown, because the entry names no namespace, and its Pod is in another namespace and was not read.
  */
 export function isCopied(
   owner: EntryPod,

@@ -55,7 +55,7 @@ describe('the release of a busy lock', () => {
     expect((await time.settled(last)).fence).toBeGreaterThan(second.fence);
   });
 
-  it('falls back to compare-and-swap if an older guard denies the patch', async () => {
+  it('falls back to compare-and-swap if a policy denies the patch', async () => {
     const { world, time, held, next, writes } = await busyLock();
     world.injectEach(on('b', 'patch', 'x'), guardDenial('fence'));
     await time.settled(held.release());

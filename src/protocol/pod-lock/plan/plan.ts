@@ -81,7 +81,7 @@ function planStart(draft: Draft, record: LockRecord, entry: Entry): void {
   // Otherwise anybody who can write a Lease in any namespace could ungate the Pod.
   if (pod.lockNamespace !== facts.namespace) return;
   if (!pod.isGated) {
-    // An older operator has ungated the Pod.
+    // A running holder may lack the finalizer. Without it, an eviction looks like a forced deletion.
     if (lacksFinalizer(pod)) draft.steps.push({ type: 'add-finalizer', pod });
     return;
   }
