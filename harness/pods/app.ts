@@ -37,7 +37,7 @@ function aborted(signal: AbortSignal): Promise<void> {
 
 const leasehold = await connect({
   ttl: process.env.TTL ?? '15s',
-  releaseOnSigterm: true,
+  releaseOnSignals: true,
   onEvent: ({ type, ...more }) => {
     if (!('server' in more && FREQUENT.has(type))) log(type, more);
   },

@@ -145,11 +145,11 @@ export async function connectTo(
         announcement?.close();
       },
     );
-    const { releaseOnSignals: onAll = false, releaseOnSigterm = false } = options;
-    if (onAll || releaseOnSigterm) warnInWorker(options.logger);
+    const { releaseOnSignals: onAll = false } = options;
     if (onAll) {
+      warnInWorker(options.logger);
       stopListening = releaseOnSignals(leasehold, ENDING_SIGNALS, onAll === 'unless-handled');
-    } else if (releaseOnSigterm) stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
+    }
     // An application that finishes its requests first may have a timeout between the signal and its `close()`.
     if (onAll === 'unless-handled')
       stopObserving = onShutdownSignal(() => leasehold.skipRecovery());

@@ -12,7 +12,7 @@ import { ReadWriteLock } from '../primitives/hold/read-write-lock.ts';
 import type { Semaphore } from '../primitives/hold/semaphore.ts';
 import type { WaitCause } from '../primitives/lock/wait-cause.ts';
 import type { ScheduledJob } from '../primitives/schedule/job.ts';
-import type { OnceOptions } from '../primitives/schedule/options.ts';
+import type { JobOptions } from '../primitives/schedule/options.ts';
 import type { Shards, ShardsOptions } from '../primitives/shards/shards.ts';
 import type { Barrier, BarrierOptions } from '../primitives/state/barrier.ts';
 import type { Counter } from '../primitives/state/counter.ts';
@@ -174,13 +174,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /** Returns the scheduled job with this name. See `docs/guides/scheduled-work.md`. */
-  job(name: string, options: OnceOptions): ScheduledJob {
+  job(name: string, options: JobOptions): ScheduledJob {
     return this.#proxy.wrap(this.#core.schedules.job(name, options), { endsWithClient: true });
-  }
-
-  /** Alias of {@link Leasehold.job}. */
-  once(name: string, options: OnceOptions): ScheduledJob {
-    return this.job(name, options);
   }
 
   /**

@@ -63,11 +63,6 @@ export interface ConnectOptions {
    */
   readonly releaseOnSignals?: boolean | 'unless-handled';
   /**
-   * Like `releaseOnSignals`, but only for SIGTERM. After Ctrl-C, locks stay held until the TTL expires. The default is
-   * `false`.
-   */
-  readonly releaseOnSigterm?: boolean;
-  /**
    * Whether to exit the process with code 1 if a `run()` callback does not stop after its signal has aborted. After a
    * loss, the process exits just before another process can take over. After a request to stop, such as `resign()` or
    * `close()`, it exits after 30 s, or after the duration that you pass. In a Pod, pass less than the termination

@@ -21,7 +21,7 @@ import type {
 } from '../primitives/hold/options.ts';
 import { Semaphore } from '../primitives/hold/semaphore.ts';
 import { ScheduledJob, type PauseOptions } from '../primitives/schedule/job.ts';
-import type { OnceOptions } from '../primitives/schedule/options.ts';
+import type { JobOptions } from '../primitives/schedule/options.ts';
 import { Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
 import type { WaitOptions } from '../primitives/state/deadline.ts';
 import { ReadWriteLock } from '../primitives/hold/read-write-lock.ts';
@@ -34,8 +34,6 @@ import {
   type Positional,
   type Signature,
 } from '../util/arguments.ts';
-import { milliseconds } from '../util/duration.ts';
-import { unlessThrown } from '../util/errors.ts';
 import { warnIfInvisible } from '../util/invisible-characters.ts';
 import type { ConnectOptions } from './options.ts';
 
@@ -77,7 +75,6 @@ const CONNECTION: OptionTypes<ConnectOptions> = {
   checkPermissions: 'boolean',
   connectTimeout: true,
   releaseOnSignals: true,
-  releaseOnSigterm: 'boolean',
   exitOnStuckWork: true,
   restAfter: true,
   labels: true,
@@ -96,7 +93,7 @@ const ELECTION: OptionTypes<ElectionOptions> = {
   health: true,
   healthTimeout: true,
 };
-const JOB: OptionTypes<OnceOptions> = {
+const JOB: OptionTypes<JobOptions> = {
   every: true,
   cron: true,
   timeZone: true,
@@ -143,7 +140,6 @@ export const CLIENT_METHODS = {
     options: LOCK,
     usage: 'lockAll([first, second])',
     usageWithWork: 'lockAll(names).run(work)',
-    changesTarget: (ignored) => isPartOfName(ignored) || Array.isArray(ignored),
     isSync: true,
   },
   server: {
@@ -157,7 +153,6 @@ export const CLIENT_METHODS = {
     needsOptions: false,
   },
   job: configured('job(name, { cron, atMost })', '.run(work)', JOB),
-  once: configured('once(name, { cron, atMost })', '.run(work)', JOB),
   shards: configured('shards(name, { count })', '.run(work)', SHARDS),
   group: factory('group', '.join().then(work)'),
   counter: factory('counter', '.get().then(work)'),
@@ -195,9 +190,9 @@ const PRIMITIVES = new Map([
     },
   }),
   methodsOf(Semaphore, 'a semaphore', {
-    run: weighted(running('run', 'permits', PERMITS)),
-    acquire: weighted(waiting('acquire({ permits, timeout })', 'run(work)', PERMITS)),
-    tryAcquire: weighted(waiting('tryAcquire({ permits })', 'run(work, { timeout })', TRY_PERMITS)),
+    run: running('run', 'permits', PERMITS),
+    acquire: waiting('acquire({ permits, timeout })', 'run(work)', PERMITS),
+    tryAcquire: waiting('tryAcquire({ permits })', 'run(work, { timeout })', TRY_PERMITS),
     requestRelease: LOCK_METHODS.requestRelease,
     resize: { positional: [VALUE], usage: 'await resize(permits)' },
   }),
@@ -262,7 +257,7 @@ export function checkCall(
   }
 }
 
-/** Returns the first function that accepts this option, as a hint in the warning about an unknown option. */
+/** Returns the first function that accepts this option, as a hint in the error about an unknown option. */
 export function ownerOf(option: string): string | undefined {
   const accepts = ({ options = {} }: Signature): boolean => Object.hasOwn(options, option);
   for (const [name, signature] of Object.entries({ connect: CONNECT, ...CLIENT_METHODS })) {
@@ -289,7 +284,6 @@ function factory(method: string, withWork: string): Signature {
     positional: [NAME],
     usage: `${method}(name), with any id as part of the name`,
     usageWithWork: `${method}(name)${withWork}`,
-    changesTarget: isPartOfName,
     isSync: true,
   };
 }
@@ -317,19 +311,4 @@ function running(method: string, option: string, options: Options): Signature {
 
 function waiting(usage: string, usageWithWork: string, options: Options): Signature {
   return { options, usage, usageWithWork };
-}
-
-/** Other libraries take the number of permits as an argument. Taking only one would exceed the semaphore's limit. */
-function weighted(signature: Signature): Signature {
-  return {
-    ...signature,
-    changesTarget: (ignored) =>
-      ['number', 'bigint', 'string'].includes(typeof ignored) && Number(ignored) > 1,
-  };
-}
-
-/** A number may be the index that `Array.from(names, client.lock, client)` passes, and a duration a harmless TTL. */
-function isPartOfName(ignored: unknown): boolean {
-  if (typeof ignored !== 'string') return typeof ignored === 'bigint';
-  return unlessThrown(() => milliseconds(ignored, 'ttl')) === undefined;
 }

@@ -191,7 +191,6 @@ export class ChangeTracker {
         ...(from === '' ? {} : { from }),
         ...(fromPods.length === 0 ? {} : { fromPods }),
         ...(queued ? { waited: this.#elapsedMs(key(entry.id), queued.since) } : {}),
-        fence: entry.fence === undefined ? null : String(entry.fence),
         fencingToken: lock.served ? (entry.fence?.toString() ?? null) : tokenOf(entry),
       });
       this.#recordStart(key(entry.id));
@@ -342,7 +341,6 @@ export class ChangeTracker {
       position: null,
       waitedSeconds: secondsOf(waited),
       heldSeconds: secondsOf(held),
-      fence: null,
       fencingToken: null,
       mode: null,
       permits: null,

@@ -61,11 +61,9 @@ export interface EntryView {
 }
 
 export interface HolderView extends EntryView {
-  /** The value that is stored in the entry. If the holder created the Lease, null until the Lease is next rewritten. */
-  readonly fence: string | null;
   /**
    * The token that the holder has received. The application's `held.fence` may be higher, because that token also counts
-   * handovers within the process.
+   * handovers within the process. If the holder created the Lease, null until the Lease is next rewritten.
    */
   readonly fencingToken: string | null;
   readonly releaseRequested: string | null;

@@ -179,7 +179,6 @@ export class Snapshot {
       const fence = entry.fence === undefined ? null : String(entry.fence);
       return {
         ...this.entry(namespace, entry, since, facts.lease),
-        fence,
         fencingToken: served ? fence : this.podLocks.fencingToken(entry),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
         heldSeconds: this.age(since),

@@ -187,8 +187,7 @@ export interface Change extends LeaseNames {
   readonly waitedSeconds: number | null;
   /** How long the lock was held, or how long the leader's term or the session lasted. */
   readonly heldSeconds: number | null;
-  /** The value that is stored in the entry. `fencingToken` is what the holder has received. */
-  readonly fence: string | null;
+  /** The token that the holder has received. */
   readonly fencingToken: string | null;
   /** `exclusive`, `shared` (a reader) or `permit`. */
   readonly mode: string | null;

@@ -1,6 +1,6 @@
 import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, textOf } from '../util/errors.ts';
-import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
+import type { Leasehold, JobOptions, ScheduledJob, Status } from '../index.ts';
 import { abortWhenFailing } from '../primitives/lock/pending-tries.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
@@ -13,7 +13,7 @@ const MAX_CACHED_JOBS = 100;
 
 /** Parameters of the HTTP operation `startRun`. */
 export interface RunRequest extends Pick<
-  OnceOptions,
+  JobOptions,
   'every' | 'cron' | 'timeZone' | 'atMost' | 'atLeast' | 'retries'
 > {
   readonly name: string;
@@ -55,7 +55,7 @@ export class Jobs {
 
   #job({ name, every, cron, timeZone, atMost, atLeast, retries }: RunRequest): ScheduledJob {
     // Set `backoff` to 0. `tryRun()` ignores it, but the default value would fail validation for a short job.
-    const options = { every, cron, timeZone, atMost, atLeast, retries, backoff: 0 } as OnceOptions;
+    const options = { every, cron, timeZone, atMost, atLeast, retries, backoff: 0 } as JobOptions;
     const key = JSON.stringify([name, options]);
     const job = this.#cache.get(key) ?? this.#leasehold.job(name, options);
     this.#cache.delete(key);

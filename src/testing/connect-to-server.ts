@@ -2,6 +2,7 @@ import { connectTo } from '../client/connect.ts';
 import type { Leasehold } from '../client/leasehold.ts';
 import type { ConnectOptions } from '../client/options.ts';
 import type { Cluster } from '../kube/cluster.ts';
+import { commonMetadata, type CommonMetadata } from '../kube/common-metadata.ts';
 import { systemClock } from '../kube/system-clock.ts';
 import type { ClusterAccess } from '../kube/transport/sockets.ts';
 import { Transport } from '../kube/transport/transport.ts';
@@ -22,11 +23,16 @@ export async function connectToServer(
 ): Promise<Leasehold> {
   // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
   checkArguments('connectToServer()', CONNECT_TO_SERVER, arguments, ownerOf);
-  return connectTo(() => Promise.resolve(clusterOf(server, options.namespace)), options);
+  const metadata = commonMetadata(options, process.env);
+  return connectTo(() => Promise.resolve(clusterOf(server, options.namespace, metadata)), options);
 }
 
 /** Returns a connection to an embedded API server, authenticated as the admin user. */
-export function clusterOf(server: ApiServer, namespace = 'default'): Cluster {
+export function clusterOf(
+  server: ApiServer,
+  namespace = 'default',
+  metadata?: CommonMetadata,
+): Cluster {
   const clock = systemClock();
   const access: ClusterAccess = {
     server: server.url,
@@ -35,5 +41,5 @@ export function clusterOf(server: ApiServer, namespace = 'default'): Cluster {
     tls: { ca: server.ca },
     authorization: () => `Bearer ${server.adminToken}`,
   };
-  return { access, transport: new Transport(access, clock), namespace, clock };
+  return { access, transport: new Transport(access, clock, undefined, metadata), namespace, clock };
 }

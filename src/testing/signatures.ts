@@ -46,7 +46,7 @@ export const CLUSTER_METHODS = {
   leader: named('leader(name, { namespace })', PLACE),
 } satisfies Record<string, Signature>;
 
-/** The empty lists make these methods warn about any argument, such as a duration. */
+/** The empty lists make these methods reject any argument, such as a duration. */
 export const PROCESS_METHODS = {
   pause: { positional: [], usage: 'pause(), and later resume()', isSync: true },
   disconnect: { positional: [], usage: 'disconnect(), and later reconnect()', isSync: true },

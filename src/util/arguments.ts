@@ -1,11 +1,10 @@
 import { asError, invalid } from './errors.ts';
 import { isObject } from './json-fields.ts';
-import { warnOnce } from './warn-once.ts';
 
 /**
- * Checks the kinds of arguments, because JavaScript callers have no compiler. A call that would drop its work, or lock
- * something else, is rejected. Any other ignored argument causes one warning, because a correct program can pass it:
- * for example, a method that is used as a listener receives the event. The functions themselves validate the values.
+ * Checks the kinds of arguments, because JavaScript callers have no compiler. A call fails if it would ignore an
+ * argument or an option: it could drop its work, lock something else, or wait without a limit. The functions themselves
+ * validate the values.
  */
 
 /** An argument whose kind the function does not validate itself. */
@@ -29,10 +28,8 @@ export interface Signature {
   readonly needsOptions?: boolean;
   /** A correct call, which messages show as the fix. */
   readonly usage: string;
-  /** The call that runs work. If this is set, a stray callback is taken for work, and is rejected. */
+  /** The call that runs work. Messages show it as the fix for a stray callback. */
   readonly usageWithWork?: string;
-  /** Whether the call would lock something else than was meant, if it ignored this argument. */
-  readonly changesTarget?: (ignored: unknown) => boolean;
   /** Whether the function throws its errors, instead of returning a rejected promise. */
   readonly isSync?: boolean;
 }
@@ -136,34 +133,39 @@ function checkOptions(
     if (type === undefined) {
       // The types allow a handle as the options, which passes on its signal: `lock.run(work, leadership)`.
       if ('signal' in types && 'signal' in options && 'valid' in options) continue;
-      warnOnce(`${what} has no option ${name}, and ignores it`, () => {
-        const owner = ownerOf?.(name);
-        return owner === undefined ? '' : `; it is an option of ${owner}`;
-      });
+      const hint = optionHint(name, Object.keys(types), ownerOf);
+      throw invalid(`${what} has no option ${name}: ${hint}`);
     } else if (type === 'signal') {
       if (value && !isSignal(value)) {
         throw wrongKind(what, 'an AbortSignal', value, '{ signal: controller.signal }');
       }
     } else if (value && typeof value !== type) {
-      warnOnce(`the option ${name} of ${what} is ${kindOf(value)}: pass a ${type}`);
+      throw invalid(`the option ${name} of ${what} is ${kindOf(value)}: pass a ${type}`);
     }
   }
 }
 
+function optionHint(name: string, known: readonly string[], ownerOf: OwnerOf | undefined): string {
+  const normalized = (key: string): string => key.replace(/[-_]/g, '').toLowerCase();
+  const meant = known.find((key) => normalized(key) === normalized(name));
+  if (meant !== undefined) return `write ${meant}`;
+  const owner = ownerOf?.(name);
+  return owner === undefined
+    ? `its options are ${known.join(', ')}`
+    : `it is an option of ${owner}`;
+}
+
 function checkIgnored(what: string, signature: Signature, ignored: readonly unknown[]): void {
-  const { positional, options, usage, usageWithWork, changesTarget } = signature;
+  const { positional, options, usage, usageWithWork } = signature;
   if (usageWithWork !== undefined && ignored.some((value) => typeof value === 'function')) {
     throw invalid(`${what} would never call this callback: write ${usageWithWork}`);
   }
   const value = ignored.find((one) => one !== undefined && one !== null);
   if (value === undefined) return;
-  if (changesTarget?.(value)) {
-    throw invalid(`${what} would ignore an argument that is ${kindOf(value)}: write ${usage}`);
-  }
   // The types allow a function without parameters as a listener of any event.
   if (!positional && !options && typeof value !== 'function') return;
   const fix = isSignal(value) && options?.signal ? 'pass it as { signal }' : `write ${usage}`;
-  warnOnce(`${what} ignores an argument that is ${kindOf(value)}: ${fix}`);
+  throw invalid(`${what} would ignore an argument that is ${kindOf(value)}: ${fix}`);
 }
 
 function wrongKind(what: string, expected: string, value: unknown, usage: string): Error {
@@ -176,7 +178,7 @@ export function numberText(value: unknown): string {
   return typeof value === 'number' ? String(value) : kindOf(value);
 }
 
-/** Never includes the value, so that the number of different warnings is bounded. */
+/** Never includes the value, which may be a secret. */
 export function kindOf(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   if (Array.isArray(value)) return 'an array';

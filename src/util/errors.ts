@@ -1,5 +1,3 @@
-import { warnOnce } from './warn-once.ts';
-
 /** The stable codes of all errors of leasehold. `docs/reference/errors.md` lists causes and remedies. */
 export type LeaseholdErrorCode =
   | 'INVALID_ARGUMENT'
@@ -90,8 +88,9 @@ export function isLeaseholdError(
   code?: LeaseholdErrorCode,
 ): error is LeaseholdError {
   if (code !== undefined && typeof code !== 'string') {
-    warnOnce(
-      "isLeaseholdError() is always false if the code is not a string: write (error) => isLeaseholdError(error, 'LOST'), or omit the code",
+    throw invalid(
+      "isLeaseholdError() needs one code, as a string: write (error) => isLeaseholdError(error, 'LOST'), or omit the code",
+      { cause: error },
     );
   }
   if (!isError(error) || error.name !== 'LeaseholdError') return false;

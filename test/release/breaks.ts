@@ -19,6 +19,16 @@ export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.11.0.' },
 
   // Arguments, names and telemetry
+  { step: 'Unknown options and stray arguments throw.' },
+  {
+    step: 'Second names are gone.',
+    types: [/'(once|releaseOnSigterm|OnceOptions|ApiServerState)'|"session-revived"/],
+  },
+  {
+    step: 'The JSON of commands has no `fence` in holders and changes.',
+    json: [/\.holders\.\d+\.fence$/, /^watch\.fence$/],
+  },
+  { step: 'The SBOM has one name.' },
 
   // Adapters
 

@@ -1,11 +1,11 @@
 import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import { LeaseholdError, type ElectionOptions, type OnceOptions } from '../../index.ts';
+import { LeaseholdError, type ElectionOptions, type JobOptions } from '../../index.ts';
 
 interface JobDeclaration {
   readonly kind: 'job';
   readonly name: string;
-  readonly options: OnceOptions;
+  readonly options: JobOptions;
 }
 
 interface ElectionDeclaration {

@@ -5,7 +5,7 @@ import {
   type ElectionOptions,
   type Leadership,
   type LockOptions,
-  type OnceOptions,
+  type JobOptions,
   type ScheduledRun,
 } from '../../index.ts';
 import { Background } from './background.ts';
@@ -110,7 +110,7 @@ export function WhileLeading(
  */
 export function Scheduled(
   name: string,
-  options: OnceOptions,
+  options: JobOptions,
 ): <Method extends (run: ScheduledRun) => unknown>(
   target: object,
   key: string | symbol,

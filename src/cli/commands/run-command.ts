@@ -12,7 +12,7 @@ The command
   leasehold run ends with its exit code. If TERM is sent to the whole process
   group or cgroup, the command gets it twice. To avoid that, do not use
   'tini -g', and set KillMode=mixed in systemd. The library's releaseOnSignals
-  and releaseOnSigterm ignore the duplicate signal.
+  ignores the duplicate signal.
 
 When the command dies
   by a signal, for lack of memory, or by an exit without close(), leasehold run

@@ -19,7 +19,7 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
   /** Aborts when somebody asks this process to release any of the locks: see {@link Held.releaseRequested}. */
   readonly releaseRequested: AbortSignal;
   /** Moves the limit of `atMost` for all of the locks: see {@link Held.extend}. */
-  extend?(duration: Duration): void;
+  extend(duration: Duration): void;
   /** Releases all of the locks in reverse order: see {@link Held.release}. */
   release(): Promise<void>;
 }
@@ -62,8 +62,8 @@ export class HoldAll<N extends string> implements HeldAll<N> {
 
   extend(duration: Duration): void {
     // A hold that has ended throws, before any other is extended.
-    this.holds.find(({ valid }) => !valid)?.extend?.(duration);
-    for (const held of this.holds) held.extend?.(duration);
+    this.holds.find(({ valid }) => !valid)?.extend(duration);
+    for (const held of this.holds) held.extend(duration);
   }
 
   release(): Promise<void> {

@@ -47,12 +47,9 @@ export interface Held extends AsyncDisposable {
    * Moves the limit of `atMost` to `duration` from now. Work that calls it at each step loses its lock only if it
    * hangs. A reentrant call never shortens the limit of the enclosing `run`.
    *
-   * Every handle of leasehold has this method. It is optional only for your own implementations and mocks, so write
-   * `held.extend?.('1m')` in TypeScript.
-   *
    * @throws LeaseholdError `INVALID_ARGUMENT` without `atMost`; `EXPIRED` or `LOST` if the hold has ended
    */
-  extend?(duration: Duration): void;
+  extend(duration: Duration): void;
   /**
    * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or permanently
    * rejected the write, or when the session has ended. Never rejects. A second call does nothing. While a reentrant

@@ -18,7 +18,7 @@ import { perform } from './perform.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { JobClock } from './job-clock.ts';
-import { planOf, type OnceOptions } from './options.ts';
+import { planOf, type JobOptions } from './options.ts';
 
 /**
  * How long `pause()`, `resume()` and `trigger()` retry their write after they have read the job's Lease. `close()`
@@ -246,7 +246,7 @@ export class Schedules {
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
-  job(original: string, options: OnceOptions): ScheduledJob {
+  job(original: string, options: JobOptions): ScheduledJob {
     const name = leaseName(original);
     const { clock } = this.#context.deps;
     const { plan, ticks } = planOf(original, options, clock.wall());

@@ -8,7 +8,7 @@ import { kindOf, numberText } from '../../util/arguments.ts';
 import { warnIfAmbiguous } from './ambiguities.ts';
 
 /** When a job runs, and for how long. Give either `every` or `cron`. */
-export interface OnceOptions {
+export interface JobOptions {
   /**
    * The interval between runs: at least 1 s. Runs are due at multiples of the interval since the Unix epoch, so `'1h'`
    * means every full hour in UTC.
@@ -56,7 +56,7 @@ const SAMPLED_TICKS = 20;
  */
 export function planOf(
   name: string,
-  options: OnceOptions,
+  options: JobOptions,
   now: number,
 ): { plan: Plan; ticks: Ticks } {
   const { cron, timeZone, catchUp = 'skip', retries = 0 } = options;

@@ -14,7 +14,7 @@ const fixture = useFixture();
  * requests. Returns one promise per operation, which resolves when the operation succeeds.
  */
 function waits(leasehold: Leasehold): Promise<unknown>[] {
-  const job = leasehold.once('job', { every: '1s', atMost: '1s' });
+  const job = leasehold.job('job', { every: '1s', atMost: '1s' });
   return [
     leasehold.lock('lock').run(() => undefined),
     leasehold.election('election').run(() => undefined),

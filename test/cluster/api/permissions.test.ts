@@ -117,7 +117,7 @@ describe('the documented permissions are sufficient', () => {
       const resized = { result: 'resized', eventWritten: true, ...done };
       expect(result(await run(kubeconfig, ...sizes, permits))).toMatchObject(resized);
     }
-    const job = leasehold.once('yearly', { cron: '0 0 1 1 *', atMost: '1m' });
+    const job = leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '1m' });
     const running = job.run(() => undefined);
     await job.resume();
     for (const [command, done] of [

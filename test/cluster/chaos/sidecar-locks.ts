@@ -155,6 +155,10 @@ class SidecarHold implements Held {
     return Math.max(0, this.#until - performance.now());
   }
 
+  extend(): never {
+    throw new Error('the sidecar has no route that moves atMost');
+  }
+
   async release(): Promise<void> {
     this.#released.abort();
     await this.#locks.release(this.name, this.#id);

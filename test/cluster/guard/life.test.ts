@@ -237,9 +237,9 @@ test('a scheduled job can be run by one Pod and then by another', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
   const daily = { cron: DAILY_CRON, atMost: '1m' } as const;
   const hourly = { every: '1s', atMost: '1m' } as const;
-  expect(await a.leasehold.once('report', daily).tryRun(() => 'a')).toMatchObject({ value: 'a' });
-  expect(await b.leasehold.once('report', daily).tryRun(() => 'b')).toBeUndefined();
-  expect(await b.leasehold.once('report', hourly).tryRun(() => 'b')).toMatchObject({ value: 'b' });
+  expect(await a.leasehold.job('report', daily).tryRun(() => 'a')).toMatchObject({ value: 'a' });
+  expect(await b.leasehold.job('report', daily).tryRun(() => 'b')).toBeUndefined();
+  expect(await b.leasehold.job('report', hourly).tryRun(() => 'b')).toMatchObject({ value: 'b' });
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 

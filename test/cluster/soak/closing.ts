@@ -25,7 +25,7 @@ const leasehold = await connect({
   kubeconfig,
   identity: 'closing',
   ttl: LONG_TTL,
-  releaseOnSigterm: true,
+  releaseOnSignals: true,
   onEvent: (event) => {
     if (event.type === 'void') sessionsInDoubt.add(event.session);
   },

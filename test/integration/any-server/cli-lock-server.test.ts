@@ -94,7 +94,7 @@ describe('the locks of a lock server', () => {
       expect(output).toMatch(/^ {2}Metadata +\{"order":17\}$/m);
       expect(output).toMatch(/^ {2}1 +waiting-[0-9a-f]{8} /m);
       const view = await json<LockView>('describe', ...words);
-      expect(view.holders[0]?.fence).toBe(String(held.fence));
+      expect(view.holders[0]?.fencingToken).toBe(String(held.fence));
       expect(await served(() => true, 'describe', 'order-99', '--server', 'orders')).toMatchObject({
         code: 66,
       });

@@ -95,7 +95,7 @@ describe('leasehold release', () => {
   test('given the name of a scheduled job, suggests `describe` and does not suggest deleting the Lease', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
-    const job = leasehold.once('nightly', { cron: '0 0 1 1 *', atMost: '1m' });
+    const job = leasehold.job('nightly', { cron: '0 0 1 1 *', atMost: '1m' });
     const running = job.run(() => undefined);
     await job.resume();
     const asked = await fixture().run('release', 'nightly', '--ask', '--yes');

@@ -1,5 +1,5 @@
 /**
- * A test application that uses `releaseOnSigterm` and holds a lock. After the lock's signal aborts, the application
+ * A test application that uses `releaseOnSignals` and holds a lock. After the lock's signal aborts, the application
  * keeps working until stdin is closed.
  */
 import { once } from 'node:events';
@@ -12,12 +12,12 @@ if (more.includes('stays')) setInterval(() => undefined, 60_000);
 if (more.includes('signal-exit 3')) (await import('signal-exit-3')).default(onProcessExit);
 if (more.includes('signal-exit 4')) (await import('signal-exit')).onExit(onProcessExit);
 // A second client that has nothing to release, and therefore finishes closing first.
-await connect({ namespace, identity: 'idle', ttl: LONG_TTL, releaseOnSigterm: true });
+await connect({ namespace, identity: 'idle', ttl: LONG_TTL, releaseOnSignals: true });
 const leasehold = await connect({
   namespace,
   identity: 'application',
   ttl: LONG_TTL,
-  releaseOnSigterm: true,
+  releaseOnSignals: true,
 });
 await leasehold.lock('work').run(async ({ signal }) => {
   process.stdout.write('works\n');

@@ -101,7 +101,7 @@ export function primitives(
 
     async function extendAndAwaitLimits(pool: Semaphore, holds: readonly Held[], hours: number) {
       const earliest = a.clock.wall() + (hours - 1) * 3_600_000;
-      for (const held of holds) held.extend?.(hours * 3_600_000);
+      for (const held of holds) held.extend(hours * 3_600_000);
       await waitUntil(async () => {
         const { holders } = await pool.status();
         const limits = holders.map(({ metadata }) => Date.parse(String(metadata?.until)));
@@ -376,7 +376,7 @@ export function primitives(
       late.counter('orders').status(),
       late.latch('imported', { count: 3 }).status(),
       late.barrier('phase', { parties: 3 }).status(),
-      late.once('report', { every: '1h', atMost: '1m' }).status(),
+      late.job('report', { every: '1h', atMost: '1m' }).status(),
     ]);
     expect(statuses.map(({ name }) => name)).toEqual(names);
     expect(statuses[0]).toMatchObject({ state: 'held', holders: [{ process: 'a' }] });

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import type { OnceOptions, ScheduledRun } from '../../../src/index.ts';
+import type { JobOptions, ScheduledRun } from '../../../src/index.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { client, leaseNames, type Client } from '../../../harness/cluster/helpers.ts';
 
@@ -8,7 +8,7 @@ const fixture = useSharedFixture();
  * Schedules a job every second, to keep the tests short. The time limit `atMost` is long, so that no run times out on a
  * busy machine.
  */
-const EVERY_SECOND: OnceOptions = { every: '1s', atMost: '5m' };
+const EVERY_SECOND: JobOptions = { every: '1s', atMost: '5m' };
 let clients: Client[];
 
 beforeAll(async () => {
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 
 /** Runs the job on all clients until `count` runs have happened. */
-async function runs(name: string, options: OnceOptions, count: number): Promise<ScheduledRun[]> {
+async function runs(name: string, options: JobOptions, count: number): Promise<ScheduledRun[]> {
   const seen: ScheduledRun[] = [];
   const enough = new AbortController();
   const work = (run: ScheduledRun): void => {
@@ -28,7 +28,7 @@ async function runs(name: string, options: OnceOptions, count: number): Promise<
   };
   const { signal } = enough;
   await Promise.all(
-    clients.map(({ leasehold }) => leasehold.once(name, options).run(work, { signal })),
+    clients.map(({ leasehold }) => leasehold.job(name, options).run(work, { signal })),
   );
   return seen;
 }
@@ -56,7 +56,7 @@ test(
   'a run that throws is recorded as failed, and `leasehold describe` and `leasehold ls` show the failure',
   { tags: 'long' },
   async () => {
-    const failing = clients[0]?.leasehold.once('failing', EVERY_SECOND).tryRun(() => {
+    const failing = clients[0]?.leasehold.job('failing', EVERY_SECOND).tryRun(() => {
       throw new Error('no paper');
     });
     await expect(failing).rejects.toThrow('no paper');
@@ -79,12 +79,12 @@ test(
 );
 
 test('a job can be paused, triggered and resumed from the CLI', async () => {
-  const yearly: OnceOptions = { cron: '0 0 1 1 *', atMost: '1m' };
+  const yearly: JobOptions = { cron: '0 0 1 1 *', atMost: '1m' };
   const stop = new AbortController();
   const lives = clients.map(({ leasehold }) =>
-    leasehold.once('by hand', yearly).run(() => undefined, { signal: stop.signal }),
+    leasehold.job('by hand', yearly).run(() => undefined, { signal: stop.signal }),
   );
-  await clients[0]?.leasehold.once('by hand', yearly).resume();
+  await clients[0]?.leasehold.job('by hand', yearly).resume();
   const dry = await fixture().run('pause', 'by hand', '--dry-run');
   expect(dry.output).toMatch(/state +idle until its next scheduled run\n/);
   expect(await fixture().run('pause', 'by hand')).toMatchObject({ code: 80 });
@@ -98,14 +98,14 @@ test('a job can be paused, triggered and resumed from the CLI', async () => {
   const triggered = await fixture().run('trigger', 'by hand', '--yes', '-o', 'json');
   expect(JSON.parse(triggered.output)).toMatchObject({ kind: 'Trigger', result: 'began' });
   expect(await fixture().run('resume', 'by hand', '--yes')).toMatchObject({ code: 0 });
-  await clients[0]?.leasehold.once('by hand', yearly).pause({ reason: 'no paper' });
+  await clients[0]?.leasehold.job('by hand', yearly).pause({ reason: 'no paper' });
   const listed = JSON.parse((await fixture().run('ls', '-o', 'json')).output) as {
     items: object[];
   };
   expect(listed.items).toContainEqual(
     expect.objectContaining({ name: 'by hand', paused: true, pausedReason: 'no paper' }),
   );
-  await clients[0]?.leasehold.once('by hand', yearly).resume();
+  await clients[0]?.leasehold.job('by hand', yearly).resume();
   const { output } = await fixture().run('describe', 'by hand');
   expect(output).toMatch(/^State +(idle|running)$/m);
   expect(output).toMatch(/\(triggered by hand\)$/m);

@@ -60,7 +60,7 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
       return undefined;
     },
   ],
-  ['a job', (client) => client.once('i', once).tryRun(() => undefined)],
+  ['a job', (client) => client.job('i', once).tryRun(() => undefined)],
   ['a counter', (client) => client.counter('j').add(1)],
   ['a barrier', (client) => client.barrier('k', { parties: 1 }).arrive()],
 ])("background work does not retain the caller's async context after using %s", ([, call]) =>

@@ -11,10 +11,9 @@ import { LONG_TTL } from '../../../harness/util/durations.ts';
 
 const [option = '', ...copies] = process.argv.slice(2);
 const require = createRequire(import.meta.url);
-const release: leasehold.ConnectOptions =
-  option === 'releaseOnSigterm'
-    ? { releaseOnSigterm: true }
-    : { releaseOnSignals: option === 'unless-handled' ? 'unless-handled' : true };
+const release: leasehold.ConnectOptions = {
+  releaseOnSignals: option === 'unless-handled' ? 'unless-handled' : true,
+};
 
 for (const [index, path] of copies.entries()) {
   const { connect } = (index % 2 === 0 ? await import(path) : require(path)) as typeof leasehold;

@@ -37,7 +37,7 @@ afterAll(async () => {
 
 it.each([
   ['unless-handled', 'SIGTERM'],
-  ['releaseOnSigterm', 'SIGTERM'],
+  ['true', 'SIGTERM'],
   ['true', 'SIGUSR2'],
 ] as const)(
   'three copies of leasehold in one process, each with the option %s, release all locks on %s',

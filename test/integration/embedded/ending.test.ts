@@ -24,7 +24,6 @@ it('an idle session is deleted after `restAfter`', async () => {
 
 describe('an application without error handling', { tags: 'long' }, () => {
   it.each([
-    ['SIGTERM', 'releaseOnSigterm'],
     ['SIGTERM', 'releaseOnSignals'],
     ['SIGINT', 'releaseOnSignals'],
     ['SIGHUP', 'releaseOnSignals'],
@@ -38,8 +37,8 @@ describe('an application without error handling', { tags: 'long' }, () => {
     },
   );
 
-  it("keeps Node's default SIGINT behaviour if only releaseOnSigterm is set", async () => {
-    const { program, left } = await working('releaseOnSigterm');
+  it("keeps Node's default SIGINT behaviour without releaseOnSignals", async () => {
+    const { program, left } = await working('checkPermissions');
     expect(await program.end('SIGINT')).toMatchObject({ code: null, signal: 'SIGINT' });
     expect(left()).toContain('busy');
   });

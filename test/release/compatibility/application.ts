@@ -206,7 +206,7 @@ const work = {
   },
   /** Tries to run today's job, and returns whether this process ran it. */
   runDaily: async (name: string): Promise<boolean> => {
-    return (await client.once(name, DAILY).tryRun(() => identity)) !== undefined;
+    return (await client.job(name, DAILY).tryRun(() => identity)) !== undefined;
   },
   /**
    * Tries to run today's job with a callback that fails, and returns whether the callback ran. Version 0.1.0 does not
@@ -214,7 +214,7 @@ const work = {
    */
   failDaily: async (name: string): Promise<boolean> => {
     let hasTried = false;
-    const job = client.once(name, { ...DAILY, retries: 1 });
+    const job = client.job(name, { ...DAILY, retries: 1 });
     const trying = job.tryRun(() => {
       hasTried = true;
       throw new Error('no paper');
@@ -224,13 +224,13 @@ const work = {
   },
   /** Schedules the daily job with another cron expression, until `close` is called. */
   reschedule: (name: string, newCron: string): Promise<void> => {
-    const job = client.once(name, { ...DAILY, cron: newCron });
+    const job = client.job(name, { ...DAILY, cron: newCron });
     void job.run(() => undefined, { signal: ending.signal });
     return Promise.resolve();
   },
   /** Pauses, resumes or triggers a job. Version 0.1.0 does not support this. */
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
-    await client.once(name, DAILY)[what]();
+    await client.job(name, DAILY)[what]();
   },
   /**
    * Schedules a daily job that fails on the first attempt and succeeds on the retry. The job stays scheduled until
@@ -238,7 +238,7 @@ const work = {
    */
   runFailing: (name: string): Promise<void> => {
     const { signal } = ending;
-    const job = client.once(name, { ...DAILY, retries: 1, backoff: 0 });
+    const job = client.job(name, { ...DAILY, retries: 1, backoff: 0 });
     void job.run(
       ({ tryNumber }) => {
         tries.push(tryNumber);
@@ -294,7 +294,7 @@ const work = {
   /** Runs a job every second until the process is closed. */
   runJob: (name: string): Promise<void> => {
     const { signal } = ending;
-    const job = client.once(name, { every: '1s', atMost: '10s' });
+    const job = client.job(name, { every: '1s', atMost: '10s' });
     void job.run(
       ({ tick, fence }) => {
         const run = { tick: tick.toISOString(), fence: String(fence) };

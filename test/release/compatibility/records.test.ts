@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
+import { unlisted } from '../breaks.ts';
 import { VERSIONS, type Version } from './builds.ts';
 import { MixedCluster, withoutTimes, type Application } from './mixed-cluster.ts';
 
@@ -39,6 +40,19 @@ async function json(version: Version, ...words: readonly string[]): Promise<Docu
   return JSON.parse(output, withoutTimes) as Document;
 }
 
+/** Removes the fields of listed breaks, which name them by their path, such as `.holders.0.mode` or `watch.mode`. */
+function withoutBreaks(value: unknown, path = ''): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const kept = Object.entries(value)
+    .filter(([key]) => unlisted('json', [`${path}.${key}`]).length > 0)
+    .map(([key, field]) => [key, withoutBreaks(field, `${path}.${key}`)] as const);
+  return Array.isArray(value) ? kept.map(([, field]) => field) : Object.fromEntries(kept);
+}
+
+function fieldsOf(document: unknown, command: string): string[] {
+  return Object.keys(withoutBreaks(document, command) as object);
+}
+
 describe('the current CLI prints all fields that the released CLI prints, for the command', () => {
   it.for([
     ['ls --kind all'],
@@ -50,7 +64,7 @@ describe('the current CLI prints all fields that the released CLI prints, for th
     ['describe job-current'],
     ['describe counter'],
   ])('%s', async ([words = '']) => {
-    const released = await json('released', ...words.split(' '));
+    const released = withoutBreaks(await json('released', ...words.split(' '))) as Document;
     // The current version may have more fields.
     expect(await json('current', ...words.split(' '))).toMatchObject(released);
   });
@@ -77,7 +91,7 @@ describe('the current CLI prints all fields that the released CLI prints, for th
     });
     const [released, current] = watching.map(({ output }) => {
       const line = output.split('\n').find((text) => acquiredLine.test(text)) ?? '';
-      return Object.keys(JSON.parse(line) as object);
+      return fieldsOf(JSON.parse(line), 'watch');
     });
     expect(current).toEqual(expect.arrayContaining(released ?? []));
     for (const { child } of watching) child.kill('SIGTERM');
@@ -94,7 +108,7 @@ it('the commands `release`, `resize` and `resign` have the same results and JSON
     // Run the two versions sequentially, because each version changes Leases that the other version reads.
     const released = await json('released', ...command('released').split(' '), '--yes');
     const current = await json('current', ...command('current').split(' '), '--yes');
-    expect(Object.keys(current)).toEqual(expect.arrayContaining(Object.keys(released)));
+    expect(Object.keys(current)).toEqual(expect.arrayContaining(fieldsOf(released, 'repair')));
     expect(current.result).toEqual(released.result);
   }
 });

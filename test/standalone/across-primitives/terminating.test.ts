@@ -138,7 +138,7 @@ describe('a terminating Lease', () => {
 
   it('begins no run of a job', async () => {
     const work = vi.fn();
-    void a.once(NAME, { every: '10s', atMost: '5s' }).run(work);
+    void a.job(NAME, { every: '10s', atMost: '5s' }).run(work);
     await world.time.advance(15_000);
     await beginDeletion();
     work.mockClear();

@@ -32,7 +32,7 @@ const RUNS: Record<string, Run> = {
   'permits of a lock server': (client, work) =>
     client.server('orders').semaphore('permits', { permits: 1 }).run(work),
   'an election': (client, work) => client.election('leader').run(work),
-  'a tick of a job': (client, work) => client.once('report', JOB).tryRun(work),
+  'a tick of a job': (client, work) => client.job('report', JOB).tryRun(work),
   'a redlock lock': (client, work) =>
     new Redlock(client).using(['a'], 5_000, async () => Promise.resolve(work())),
 };
@@ -92,7 +92,7 @@ it(
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('first');
     const work: Work = rows;
-    void leasehold.once('report', JOB).run(work);
+    void leasehold.job('report', JOB).run(work);
     void leasehold.shards('orders', { count: 1 }).run(work);
     await cluster.advance('1h');
     const error = expect.stringMatching(/^the work has returned an async iterable/) as string;
@@ -270,9 +270,9 @@ it('TypeScript rejects run() callbacks that return generators or async iterables
     // @ts-expect-error -- an election
     await client.election('a').run(rows);
     // @ts-expect-error -- the ticks of a job
-    await client.once('a', JOB).run(rows);
+    await client.job('a', JOB).run(rows);
     // @ts-expect-error -- one run of a job
-    await client.once('a', JOB).tryRun(rows);
+    await client.job('a', JOB).tryRun(rows);
     // @ts-expect-error -- the work of shards
     await client.shards('a', { count: 1 }).run(rows);
     // @ts-expect-error -- a lock of redlock

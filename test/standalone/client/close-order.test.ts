@@ -28,7 +28,7 @@ const WAITS: Record<string, Wait> = {
   'an election with run()': (client) => client.election('busy-election').run(untilAborted),
   'a latch': (client) => client.latch('imported', { count: 2 }).wait(),
   'a barrier': (client) => client.barrier('phase', { parties: 2 }).arrive(),
-  'the next tick of a job': (client) => client.once('report', HOURLY).run(() => undefined),
+  'the next tick of a job': (client) => client.job('report', HOURLY).run(() => undefined),
   'shards with run()': (client) => client.shards('orders', { count: 2 }).run(untilAborted),
 };
 
@@ -49,7 +49,7 @@ const CALLS: Record<string, Wait> = {
   'a latch countdown': (client) => client.latch('imported', { count: 2 }).countDown(),
   'a group membership': (client) => client.group('workers').join(),
   'the member list of a group': (client) => client.group('workers').members(),
-  'a job with tryRun()': (client) => client.once('report', HOURLY).tryRun(() => undefined),
+  'a job with tryRun()': (client) => client.job('report', HOURLY).tryRun(() => undefined),
 };
 
 /**

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { commonMetadata, withCommonMetadata } from '../../../src/kube/common-metadata.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 
 test.each([
   ['', {}],
@@ -34,6 +35,14 @@ test.each([
       message: expect.stringContaining(fix) as string,
     }),
   );
+});
+
+test('connectToServer() adds both to the Leases that it creates', async () => {
+  await using server = await ApiServer.start();
+  const metadata = { labels: { owner: 'billing' }, annotations: { contact: 'a, b' } };
+  await using leasehold = await connectToServer(server, metadata);
+  await leasehold.lock('invoices').acquire();
+  expect(server.handler.store.list('leases')).toMatchObject([{ metadata }, { metadata }]);
 });
 
 test('rejects an option that is no object', () => {

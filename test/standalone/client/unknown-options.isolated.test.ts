@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { processWarnings } from '../support/diagnostics.ts';
+import { failure, processWarnings } from '../support/diagnostics.ts';
 
 let warnings: string[];
 let leasehold: Leasehold;
@@ -12,9 +12,6 @@ beforeEach(() => {
   ({ leasehold } = cluster.process('first'));
   return () => cluster[Symbol.asyncDispose]();
 });
-
-const ignored = (what: string, option: string, where: string): string =>
-  `leasehold: ${what} has no option ${option}, and ignores it; it is an option of ${where}`;
 
 /** Casts options so that TypeScript accepts unknown keys, which a JavaScript caller can pass. */
 const untyped = (options: object): never => options as never;
@@ -58,18 +55,29 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
     'run(), acquire(), tryAcquire() of a lock',
   ],
 ])(
-  '%s warns once about the unsupported option %s, and says which function supports it',
+  '%s rejects the option %s, and says which function has it',
   async (what, option, call, where) => {
-    await call(leasehold);
-    await call(leasehold);
-    expect(warnings).toEqual([ignored(what, option, where)]);
+    await expect(Promise.resolve(leasehold).then(call)).rejects.toEqual(
+      failure('INVALID_ARGUMENT', `${what} has no option ${option}: it is an option of ${where}`),
+    );
   },
 );
 
-it('connect() warns about an option that no function accepts', async () => {
-  const options = { kubeconfig: '/nonexistent/kubeconfig', tries: 3, namespace: undefined };
-  await expect(connect(untyped(options))).rejects.toMatchObject({ code: 'CONFIGURATION' });
-  expect(warnings).toEqual(['leasehold: connect() has no option tries, and ignores it']);
+it('connect() lists its options if no function has the given one', async () => {
+  const options = { kubeconfig: '/nonexistent/kubeconfig', releaseOnSigterm: true };
+  await expect(connect(untyped(options))).rejects.toThrow(
+    /has no option releaseOnSigterm: its options are .*releaseOnSignals/,
+  );
+});
+
+it.each(['timezone', 'time_zone'])('job() corrects the spelling %s', (key) => {
+  const options = { cron: '0 3 * * *', atMost: '1m', [key]: 'Asia/Tokyo' };
+  expect(() => leasehold.job('a', options)).toThrow(failure('INVALID_ARGUMENT', 'write timeZone'));
+});
+
+it('an unknown option whose value is undefined is harmless', async () => {
+  expect(await leasehold.lock('a').run(() => 'ran', untyped({ ttl: undefined }))).toBe('ran');
+  expect(warnings).toEqual([]);
 });
 
 it('known options cause no warning', async () => {

@@ -4,7 +4,7 @@ import * as library from '../../../src/index.ts';
 import * as testing from '../../../src/testing/index.ts';
 import { failure } from '../support/diagnostics.ts';
 
-// Record repeated warnings too, so that the tests are independent. `unknown-options.test.ts` tests the deduplication.
+// Record repeated warnings too, so that the tests are independent.
 const warnings = vi.hoisted((): string[] => []);
 vi.mock('../../../src/util/warn-once.ts', () => ({
   warnOnce: (problem: string) => warnings.push(problem),
@@ -68,9 +68,9 @@ function untyped(subject: Subject, method: string): (...args: unknown[]) => unkn
 
 /** The result of passing a stray callback, and the valid arguments before it. Or why the function is not tested so. */
 type Row =
-  readonly ['throws' | 'rejects' | 'warns', ...unknown[]] | 'internal' | 'listener' | 'class';
+  readonly ['throws' | 'rejects' | 'fails', ...unknown[]] | 'internal' | 'listener' | 'class';
 
-const STATUS = { status: ['warns'] } as const;
+const STATUS = { status: ['fails'] } as const;
 const HOLDING = {
   ...STATUS,
   run: ['rejects', work],
@@ -79,7 +79,7 @@ const HOLDING = {
 } as const;
 const LOCK = {
   ...HOLDING,
-  requestRelease: ['warns'],
+  requestRelease: ['fails'],
   acquireWhileHolding: 'internal',
   tryWhileHolding: 'internal',
   outerHold: 'internal',
@@ -93,8 +93,8 @@ const FACTORIES = {
 const TABLE: Record<Subject, Record<string, Row>> = {
   library: {
     connect: ['rejects', NO_CLUSTER],
-    untilAborted: ['warns', aborted],
-    isLeaseholdError: ['warns', new Error('any')],
+    untilAborted: ['fails', aborted],
+    isLeaseholdError: ['fails', new Error('any')],
     Leasehold: 'class',
     LeaseholdError: 'class',
   },
@@ -105,27 +105,27 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     ApiServer: 'class',
     ApiHandler: 'class',
   },
-  ApiServer: { start: ['warns'] },
+  ApiServer: { start: ['fails'] },
   apiServer: {
-    token: ['warns', { user: 'a' }],
-    kubeconfig: ['warns'],
-    compact: ['warns', 1],
-    interrupt: ['warns', { kind: 'stall', token: 'unused' }],
+    token: ['fails', { user: 'a' }],
+    kubeconfig: ['fails'],
+    compact: ['fails', 1],
+    interrupt: ['fails', { kind: 'stall', token: 'unused' }],
     state: 'listener',
     stop: 'listener',
   },
   cluster: {
     process: ['throws', 'a'],
-    server: ['warns', 'a', {}],
-    advance: ['warns', 0],
-    settled: ['warns', Promise.resolve()],
-    holders: ['warns', 'a'],
-    waiters: ['warns', 'a'],
-    leader: ['warns', 'a'],
+    server: ['fails', 'a', {}],
+    advance: ['fails', 0],
+    settled: ['fails', Promise.resolve()],
+    holders: ['fails', 'a'],
+    waiters: ['fails', 'a'],
+    leader: ['fails', 'a'],
   },
   process: {
-    pause: ['warns'],
-    disconnect: ['warns'],
+    pause: ['fails'],
+    disconnect: ['fails'],
     crash: 'listener',
     resume: 'listener',
     reconnect: 'listener',
@@ -136,13 +136,12 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     server: ['throws', 'a'],
     election: ['throws', 'a'],
     job: ['throws', 'a', JOB],
-    once: ['throws', 'a', JOB],
     shards: ['throws', 'a', { count: 1 }],
     group: ['throws', 'a'],
     counter: ['throws', 'a'],
     latch: ['throws', 'a', { count: 1 }],
     barrier: ['throws', 'a', { parties: 1 }],
-    close: ['warns'],
+    close: ['fails'],
     serve: 'internal',
     closeBy: 'internal',
     skipRecovery: 'internal',
@@ -155,15 +154,15 @@ const TABLE: Record<Subject, Record<string, Row>> = {
   serverWriteLock: LOCK,
   readWriteLock: { ...STATUS, downgrade: ['rejects', {}] },
   lockAll: { ...HOLDING, runHolding: 'internal' },
-  semaphore: { ...HOLDING, requestRelease: ['warns'], resize: ['warns', 2] },
+  semaphore: { ...HOLDING, requestRelease: ['fails'], resize: ['fails', 2] },
   election: {
     ...STATUS,
     run: ['rejects', work],
     acquire: ['rejects'],
     observe: ['throws'],
-    candidates: ['warns'],
-    resign: ['warns'],
-    transfer: ['warns', 'a'],
+    candidates: ['fails'],
+    resign: ['fails'],
+    transfer: ['fails', 'a'],
     configure: 'internal',
     acquireDespiteRejections: 'internal',
     close: 'internal',
@@ -172,28 +171,28 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     ...STATUS,
     run: ['rejects', work],
     tryRun: ['rejects', work],
-    pause: ['warns'],
-    resume: ['warns'],
-    trigger: ['warns'],
+    pause: ['fails'],
+    resume: ['fails'],
+    trigger: ['fails'],
   },
   shards: { ...STATUS, run: ['rejects', work], runAs: 'internal', stopped: 'internal' },
   group: {
     ...STATUS,
     join: ['rejects'],
-    members: ['warns'],
+    members: ['fails'],
     observe: ['throws'],
     follow: 'internal',
     close: 'internal',
   },
-  counter: { ...STATUS, add: ['warns', 1], get: ['warns'], compareAndSet: ['warns', 0, 1] },
+  counter: { ...STATUS, add: ['fails', 1], get: ['fails'], compareAndSet: ['fails', 0, 1] },
   latch: {
     ...STATUS,
-    countDown: ['warns', 1],
+    countDown: ['fails', 1],
     wait: ['rejects'],
-    count: ['warns'],
-    reset: ['warns'],
+    count: ['fails'],
+    reset: ['fails'],
   },
-  barrier: { ...STATUS, arrive: ['rejects'], reset: ['warns'] },
+  barrier: { ...STATUS, arrive: ['rejects'], reset: ['fails'] },
 };
 
 function functionsOf(target: object): string[] {
@@ -230,8 +229,9 @@ describe.each(Object.keys(TABLE) as Subject[])('%s', (subject) => {
       if (result === 'throws') expect(call).toThrow(error);
       else if (result === 'rejects') await expect(call()).rejects.toEqual(error);
       else {
-        await attempt(subject, method, [...args, work]);
-        expect(warnings).toEqual([expect.stringContaining(`${method}()`)]);
+        await expect(attempt(subject, method, [...args, work])).rejects.toEqual(
+          failure('INVALID_ARGUMENT', `${method}()`),
+        );
       }
     },
   );
@@ -239,11 +239,10 @@ describe.each(Object.keys(TABLE) as Subject[])('%s', (subject) => {
   const withParameters = rows.filter(
     ([method]) => !['close', 'resign', 'candidates'].includes(method),
   );
-  it.each(withParameters)('%s() ignores no argument silently', async (method, _, args) => {
+  it.each(withParameters)('%s() ignores no argument', async (method, _, args) => {
     for (const stray of [5_000, true, ['b'], aborted, Promise.resolve(), { typo: 1 }]) {
-      warnings.length = 0;
       const outcome = await attempt(subject, method, [...args, stray]).catch(String);
-      expect([outcome, ...warnings]).toContainEqual(expect.stringMatching(/ignore|always false/));
+      expect(outcome).toMatch(/would ignore|has no option typo|needs one code/);
     }
   });
 });
@@ -273,14 +272,6 @@ it.each<[Subject, string, unknown[], string]>([
   ['testing', 'connectToServer', [Promise.resolve(apiServer)], 'await ApiServer.start()'],
   ['cluster', 'settled', [work], 'needs a promise'],
   ['cluster', 'process', [{ name: 'a' }], 'needs a name'],
-  ['apiServer', 'token', ['a'], 'token({ user })'],
-  ['apiServer', 'interrupt', [{ kind: 'typo' }], 'a known kind'],
-])('%s.%s() fails for the arguments %o', async (subject, method, args, text) => {
-  await expect(attempt(subject, method, args)).rejects.toEqual(failure('INVALID_ARGUMENT', text));
-  expect(subjects.process.events).toEqual([]);
-});
-
-it.each<[Subject, string, unknown[], string]>([
   ['client', 'lock', ['account', 17], 'as part of the name'],
   ['client', 'lock', ['account', '30s'], 'lock(name)'],
   ['lock', 'acquire', [5_000], 'acquire({ timeout })'],
@@ -288,16 +279,23 @@ it.each<[Subject, string, unknown[], string]>([
   ['lock', 'run', [work, aborted], 'pass it as { signal }'],
   ['semaphore', 'acquire', [1], '{ permits, timeout }'],
   ['job', 'pause', ['maintenance'], 'pause({ reason })'],
-  ['election', 'transfer', [], 'resign()'],
   ['process', 'pause', ['20s'], 'later resume()'],
-])('%s.%s() works with a warning for the arguments %o', async (subject, method, args, text) => {
-  await untyped(subject, method)(...args);
-  expect(warnings).toEqual([expect.stringContaining(text)]);
+  ['apiServer', 'token', ['a'], 'token({ user })'],
+  ['apiServer', 'interrupt', [{ kind: 'typo' }], 'a known kind'],
+])('%s.%s() fails for the arguments %o', async (subject, method, args, text) => {
+  await expect(attempt(subject, method, args)).rejects.toEqual(failure('INVALID_ARGUMENT', text));
+  expect(subjects.process.events).toEqual([]);
 });
 
-it('new TestCluster() warns about an option of a process', async () => {
-  await new testing.TestCluster({ ttl: '5s' } as never)[Symbol.asyncDispose]();
-  expect(warnings).toEqual(['new TestCluster() has no option ttl, and ignores it']);
+it('transfer() without a successor resigns, and warns', async () => {
+  await untyped('election', 'transfer')();
+  expect(warnings).toEqual([expect.stringContaining('resign()')]);
+});
+
+it('new TestCluster() rejects an option of a process', () => {
+  expect(() => new testing.TestCluster({ ttl: '5s' } as never)).toThrow(
+    failure('INVALID_ARGUMENT', 'new TestCluster() has no option ttl'),
+  );
 });
 
 it('the suggested calls do what the wrong calls meant', async () => {

@@ -83,7 +83,7 @@ describe.each([MINUTE, 2_000])('beside 50 holders that keep calling extend(%i)',
 describe('16 holds of one process', () => {
   /** Extends all holds, and returns the writes and reads of the record until their limits are due. */
   async function extendAll({ world, holds }: Awaited<ReturnType<typeof holding>>) {
-    for (const held of holds) held.extend?.('10m');
+    for (const held of holds) held.extend('10m');
     const sent = await world.sentWithin(2_000);
     return sent.filter(({ name }) => name === 'x');
   }
@@ -143,9 +143,9 @@ describe('while a grant is due', () => {
     const { world, time, holds, publishedLeft } = state;
     world.latency = () => 20;
     await blockGrant(state);
-    holds[0]?.extend?.('10m');
+    holds[0]?.extend('10m');
     await time.advance(500);
-    holds[0]?.extend?.('20s');
+    holds[0]?.extend('20s');
     await time.advance(1_000);
     expect(publishedLeft()).toBeCloseTo(19_000, -1);
   });

@@ -135,7 +135,11 @@ describe('a lock on a lock server', () => {
     const page = (name: string, server = 'orders') =>
       servers.page(servedSubject('ns', server, name));
     expect(await page('order-17')).toMatchObject({
-      view: { holders: [{ session: 'ship-0-0b', fence: '5' }], waiting: 250, server: 'orders' },
+      view: {
+        holders: [{ session: 'ship-0-0b', fencingToken: '5' }],
+        waiting: 250,
+        server: 'orders',
+      },
     });
     expect(await page('order-18')).toEqual({ served: {} });
     expect(await page('order-17', 'users')).toMatchObject({ served: { problem: 'users is away' } });

@@ -180,9 +180,10 @@ describe('a live view', () => {
     const stored = JSON.stringify(handler.store.get('leases', 'default/gpu')?.metadata.annotations);
     const snapshot = view.snapshot();
     const lock = snapshot.lockNamed('default', 'gpu');
-    const shown = lock && snapshot.view(lock).holders.map(({ fence }) => fence);
+    const shown = lock && snapshot.view(lock).holders.map(({ fencingToken }) => fencingToken);
     expect(shown).toHaveLength(2);
-    expect(shown?.toSorted()).toEqual(stored.match(/(?<=fence=)\d{19}/g)?.sort());
+    const tokens = stored.match(/(?<=fence=)\d{19}/g)?.map((one) => String(BigInt(one) * 65_536n));
+    expect(shown?.toSorted()).toEqual(tokens?.sort());
   });
 });
 

@@ -37,7 +37,6 @@ const granted: Change = {
   position: null,
   waitedSeconds: 0.459,
   heldSeconds: null,
-  fence: '7',
   mode: 'exclusive',
   permits: null,
   metadata: null,

@@ -9,7 +9,7 @@ const LIMITED = { atMost: '5s' } as const;
 
 function errorOf(held: Held | HeldAll, duration: string | number = '5s'): unknown {
   try {
-    held.extend?.(duration);
+    held.extend(duration);
     return undefined;
   } catch (error) {
     return error;
@@ -33,7 +33,7 @@ describe.each(BACKENDS)('extend() on %s', (_, start) => {
       const copy = { ...held };
       for (let step = 0; step < 10; step += 1) {
         await cluster.advance('4s');
-        copy.extend?.('5s');
+        copy.extend('5s');
       }
       await cluster.advance(4_999);
       expect([held.valid, held.validFor, next]).toEqual([true, 1, undefined]);
@@ -48,7 +48,7 @@ describe.each(BACKENDS)('extend() on %s', (_, start) => {
     await using cluster = new TestCluster();
     const lock = (await start(cluster))('own').lock('x');
     const held = await cluster.settled(lock.acquire({ atMost: '1h' }));
-    held.extend?.('1s');
+    held.extend('1s');
     await cluster.advance('1s');
     expect(held.signal.reason).toMatchObject({ code: 'EXPIRED' });
   });
@@ -84,7 +84,7 @@ describe.each(BACKENDS)('extend() on %s', (_, start) => {
       const seen = Promise.withResolvers<Held>();
       const work = async (held: Held) => {
         const options = { reentrant: true, atMost: inner ?? Infinity };
-        await lock.run((nested) => nested.extend?.(by), options);
+        await lock.run((nested) => nested.extend(by), options);
         seen.resolve(held);
         await new Promise((resolve) => held.signal.addEventListener('abort', resolve));
       };
@@ -103,7 +103,7 @@ describe.each(BACKENDS)('extend() on %s', (_, start) => {
     const writing = await cluster.settled(both.write.acquire(LIMITED));
     const reading = await cluster.settled(both.downgrade(writing));
     expect(errorOf(writing)).toMatchObject({ code: 'LOST' });
-    reading.extend?.('8s');
+    reading.extend('8s');
     expect(reading.validFor).toBe(8_000);
   });
 });
@@ -113,7 +113,7 @@ describe('extend()', () => {
     await using cluster = new TestCluster();
     const all = cluster.process('own').leasehold.lockAll(['x', 'y']);
     const held = await cluster.settled(all.acquire(LIMITED));
-    held.extend?.('20s');
+    held.extend('20s');
     await cluster.advance('19s');
     expect([held.valid, cluster.holders('x'), cluster.holders('y')]).toEqual([
       true,
@@ -141,7 +141,7 @@ describe('extend()', () => {
     const lock = cluster.process('own').leasehold.lock('x');
     const hanging = lock.run((held) => {
       const { signal } = held;
-      held.extend?.('1m');
+      held.extend('1m');
       return new Promise((resolve) => signal.addEventListener('abort', resolve));
     }, LIMITED);
     expect(await cluster.settled(rejection(hanging))).toMatchObject({ code: 'EXPIRED' });
@@ -152,7 +152,7 @@ describe('extend()', () => {
     const published = async () => (await time.settled(b.lock('x').status())).holders[0]?.metadata;
     let limit = 0;
     for (let step = 0; step < 200; step += 1) {
-      held.extend?.('5s');
+      held.extend('5s');
       limit = a.host.wall() + 5_000;
       await time.advance(50);
     }

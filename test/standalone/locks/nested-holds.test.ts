@@ -18,7 +18,7 @@ it('a reentrant try shares the enclosing hold, and does not release it', async (
 it('a nested hold cannot extend a lock that has no limit', async () => {
   const { time, a } = new World();
   const lock = a.lock('x');
-  const running = lock.run(() => lock.run((nested) => nested.extend?.('1m'), REENTRANT));
+  const running = lock.run(() => lock.run((nested) => nested.extend('1m'), REENTRANT));
   await expect(time.settled(running)).rejects.toThrow('atMost');
 });
 
@@ -29,7 +29,7 @@ it('a nested hold cannot extend a lock that has expired', async () => {
   const work = async (): Promise<void> => {
     const nested = await lock.acquire(REENTRANT);
     await sleep(world, 2_000);
-    nested.extend?.('1m');
+    nested.extend('1m');
     hasExtended = true;
   };
   const outcome = outcomeOf(lock.run(work, { atMost: '1s' }));

@@ -33,7 +33,7 @@ describe('the limit that extend() publishes', () => {
       world.latency = () => 25;
       const before = world.requests.length;
       for (let step = 0; step < 20; step += 1) {
-        for (const held of holds) held.extend?.('1m');
+        for (const held of holds) held.extend('1m');
         await time.advance(500);
       }
       const sent = world.requestsOn('x', before);
@@ -49,7 +49,7 @@ describe('the limit that extend() publishes', () => {
     const { world, time, held, publishedLeft } = await fullSemaphore(permits);
     const heal = world.injectEach(() => true, { kind: 'fail', status: 503, done: false });
     for (const limit of ['5m', '10m'] as const) {
-      held.extend?.(limit);
+      held.extend(limit);
       await time.advance(20_000);
     }
     heal();
@@ -60,7 +60,7 @@ describe('the limit that extend() publishes', () => {
   it.each(FAULTS)('becomes right after a fault: %j', async (fault) => {
     const { world, time, held, publishedLeft } = await fullSemaphore(2);
     world.injectOnce(on('p0', 'patch', 'x'), fault);
-    held.extend?.('10m');
+    held.extend('10m');
     await time.advance(10_000);
     expect(publishedLeft()).toBeCloseTo(10 * MINUTE - 10_000, -1);
   });
@@ -68,9 +68,9 @@ describe('the limit that extend() publishes', () => {
   it('is not reverted by a late patch', async () => {
     const { world, time, held, publishedLeft } = await fullSemaphore(2);
     world.injectOnce(on('p0', 'patch', 'x'), { kind: 'late', after: 10, lands: 8_000 });
-    held.extend?.('5m');
+    held.extend('5m');
     await time.advance(2_000);
-    held.extend?.('10m');
+    held.extend('10m');
     await time.advance(10_000);
     expect(publishedLeft()).toBeCloseTo(10 * MINUTE - 10_000, -1);
   });
@@ -79,7 +79,7 @@ describe('the limit that extend() publishes', () => {
     const { world, time, spec, held } = await fullSemaphore(2);
     const waiting = world.a.lock('x', spec).acquire();
     world.injectOnce(on('p0', 'patch', 'x'), { kind: 'late', after: 10, lands: 5_000 });
-    held.extend?.('5m');
+    held.extend('5m');
     await time.advance(2_000);
     await time.settled(Promise.all([held.release(), waiting]));
     await time.advance(5_000);
@@ -93,7 +93,7 @@ describe('the limit that extend() publishes', () => {
     const { world, time, held } = await fullSemaphore(2);
     world.injectEach(({ name, verb }) => name === 'x' && verb !== 'get', fault);
     const before = world.requests.length;
-    held.extend?.('5m');
+    held.extend('5m');
     await time.advance(20_000);
     expect(world.requestsOn('x', before)).toEqual(expected);
     expect(held.valid).toBe(true);

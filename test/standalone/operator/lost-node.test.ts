@@ -280,7 +280,7 @@ describe('with a TTL of half an hour, the out-of-service taint', () => {
 
   test('moves a job whose standby has already found the session deleted', async () => {
     const runJob = async ({ name, leasehold }: TestPod): Promise<void> => {
-      const job = leasehold.once('report', { every: '1m', atMost: '2h', catchUp: 'last' });
+      const job = leasehold.job('report', { every: '1m', atMost: '2h', catchUp: 'last' });
       void job.run(({ signal }) => {
         taken.push(name);
         return untilAborted(signal);

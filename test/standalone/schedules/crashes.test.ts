@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { OnceOptions } from '../../../src/index.ts';
+import type { JobOptions } from '../../../src/index.ts';
 import { JobReplicas } from '../support/world/job-replicas.ts';
 import { SidecarPod } from '../support/world/sidecars.ts';
 
@@ -9,7 +9,7 @@ const HOURLY = { cron: '0 * * * *' };
 describe.each([15_000, 60_000, 300_000])(
   'after a crash during a run, with a TTL of %i ms',
   (ttl) => {
-    async function crashed(options: Partial<OnceOptions> = {}): Promise<JobReplicas> {
+    async function crashed(options: Partial<JobOptions> = {}): Promise<JobReplicas> {
       const replicas = new JobReplicas({ ttl, ...options });
       const { process } = replicas.start({ isSlow: true });
       await replicas.advanceTo('01T01:00:01');

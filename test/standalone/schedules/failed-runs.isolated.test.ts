@@ -11,7 +11,7 @@ async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
   await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});
   let runs = 0;
   await new Promise<void>((resolve) => {
-    const job = leasehold.once('report', { every: '1s', atMost: '1m' });
+    const job = leasehold.job('report', { every: '1s', atMost: '1m' });
     const running = job.run(() => {
       runs += 1;
       if (runs <= 2) throw new Error('no paper');

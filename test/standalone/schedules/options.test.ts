@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { planOf, type OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import { planOf, type JobOptions } from '../../../src/primitives/schedule/options.ts';
 import { failure } from '../support/diagnostics.ts';
 
 const NOW = Date.UTC(2026, 10, 21);
-const plan = (options: OnceOptions) => planOf('job', options, NOW).plan;
+const plan = (options: JobOptions) => planOf('job', options, NOW).plan;
 
 describe('the options of a job', () => {
   it('are parsed into a plan with defaults', () => {
@@ -61,6 +61,6 @@ describe('the options of a job', () => {
     ],
     ['an unknown catchUp value', { every: '1m', atMost: '1m', catchUp: 'all' }, /catchUp/],
   ])('are rejected with %s', (_, options, message) => {
-    expect(() => plan(options as OnceOptions)).toThrow(failure('INVALID_ARGUMENT', message));
+    expect(() => plan(options as JobOptions)).toThrow(failure('INVALID_ARGUMENT', message));
   });
 });

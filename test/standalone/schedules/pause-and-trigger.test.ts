@@ -6,7 +6,7 @@ import {
   setPaused,
   type RequestOutcome,
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
-import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
@@ -15,7 +15,7 @@ import { withRunningJob } from '../support/world/running-job.ts';
 import { adminTools } from '../support/world/tools.ts';
 import { World } from '../support/world/world.ts';
 
-const HOURLY: OnceOptions = { cron: '0 * * * *', atMost: '10m' };
+const HOURLY: JobOptions = { cron: '0 * * * *', atMost: '10m' };
 const PAUSED = 'schedule.leasehold.dev/paused';
 
 const jobOf = ({ schedules }: VirtualProcess, options = EVERY_MINUTE) =>
@@ -40,7 +40,7 @@ describe('a paused job', () => {
     'does not run skipped ticks after being resumed, even with catchUp: "last"',
     { tags: 'long' },
     async () => {
-      const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
+      const last: JobOptions = { ...HOURLY, catchUp: 'last' };
       const { time, crew, a } = await withRunningJob(45 * MINUTE, last);
       expect(crew.ticks).toEqual(['01:00:00']);
       await time.settled(jobOf(a, last).pause());
@@ -58,7 +58,7 @@ describe('a paused job', () => {
       await sleep(world, 5_000);
       throw new Error('no paper');
     };
-    const again: OnceOptions = { ...EVERY_MINUTE, retries: 3, backoff: '1s' };
+    const again: JobOptions = { ...EVERY_MINUTE, retries: 3, backoff: '1s' };
     const a = crew.start('a', again);
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(jobOf(a, again).pause());
@@ -151,7 +151,7 @@ describe('a manually triggered job', () => {
 
   it('is retried if the run fails', async () => {
     const { time, crew } = new World();
-    const again: OnceOptions = { ...HOURLY, retries: 1 };
+    const again: JobOptions = { ...HOURLY, retries: 1 };
     crew.work = () => {
       throw new Error('no paper');
     };

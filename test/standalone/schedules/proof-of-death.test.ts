@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import { withEnd } from '../../../src/protocol/schedule-writes.ts';
 import { parseSchedule, startOf } from '../../../src/protocol/schedule.ts';
 import { untilAborted } from '../../../src/util/abort.ts';
@@ -10,7 +10,7 @@ import { World } from '../support/world/world.ts';
 const LONG_TTL = { ttl: 300 };
 
 /** Process `a` dies in the first run, and its session is deleted. The second tick has just become due. */
-async function withDeletedSession(options: OnceOptions) {
+async function withDeletedSession(options: JobOptions) {
   const { world, time, crew } = new World();
   crew.work = (_, { signal }) => untilAborted(signal);
   const dying = crew.start('a', options, LONG_TTL);
@@ -31,7 +31,7 @@ async function withDeletedSession(options: OnceOptions) {
   return { world, session, standby, endRun, runnersAfter };
 }
 
-describe.each<OnceOptions>([
+describe.each<JobOptions>([
   { every: '1m', atMost: '1h' },
   { every: '1m', atMost: '1h', catchUp: 'last' },
 ])('a standby of the job %j that finds the session of a run deleted', (options) => {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
-import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import { failure } from '../support/diagnostics.ts';
 import { type JobRunners, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
 import { MINUTE, rejection, sleep } from '../support/world/helpers.ts';
 import { SupervisedWorld } from '../support/world/supervised.ts';
 import { World } from '../support/world/world.ts';
 
-const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '10m', retries: 2, backoff: '10s' };
+const HOURLY: JobOptions = { cron: '17 * * * *', atMost: '10m', retries: 2, backoff: '10s' };
 const TICK = '00:17:00';
 
 /**
@@ -181,7 +181,7 @@ describe('a job run whose process dies', () => {
   it('is retried within one TTL if a supervisor reports the death', async () => {
     const { world, time } = new SupervisedWorld();
     const ran: string[] = [];
-    const job: OnceOptions = { every: '10m', atMost: '10m', retries: 2 };
+    const job: JobOptions = { every: '10m', atMost: '10m', retries: 2 };
     void world.a.schedules.job('report', job).run(() => {
       ran.push('a');
       return new Promise(() => undefined);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ScheduledRun } from '../../../src/primitives/schedule/live-run.ts';
-import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
@@ -10,7 +10,7 @@ import { SupervisedWorld } from '../support/world/supervised.ts';
 import { World } from '../support/world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
-const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '30s' };
+const HOURLY: JobOptions = { cron: '17 * * * *', atMost: '30s' };
 const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
 
 describe('a job shared by several processes', () => {
@@ -134,7 +134,7 @@ describe('a job shared by several processes', () => {
 
   it('continues at the very next tick if a supervisor reports that the process died during a run', async () => {
     const { world, time } = new SupervisedWorld();
-    const often: OnceOptions = { every: '10s', atMost: '5m' };
+    const often: JobOptions = { every: '10s', atMost: '5m' };
     const ran: string[] = [];
     const note = (by: string, { tick }: ScheduledRun): void => {
       ran.push(`${by} ${tick.toISOString().slice(14, 19)}`);
@@ -168,7 +168,7 @@ describe('a job shared by several processes', () => {
   it('skips and reports ticks that are due while a run is in progress', async () => {
     const { world, crew } = new World();
     crew.work = () => sleep(world, 2.5 * MINUTE);
-    const long: OnceOptions = { every: '1m', atMost: '10m' };
+    const long: JobOptions = { every: '1m', atMost: '10m' };
     const [a, b] = [crew.start('a', long), crew.start('b', long)];
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE + 1_000)).toEqual([
       '00:17:00',
@@ -182,7 +182,7 @@ describe('a job shared by several processes', () => {
 
   it('keeps the starts of two runs at least `atLeast` apart', async () => {
     const { world, time, crew } = new World();
-    const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
+    const spaced: JobOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
     crew.start('a', spaced);
     crew.start('b', spaced);
     // Drop all requests for the job's Lease during the first 30 s of the first tick, so that the first run starts late.
@@ -217,7 +217,7 @@ describe('a job shared by several processes', () => {
 
 describe('missed ticks', () => {
   it('are skipped by default', async () => {
-    const seldom: OnceOptions = { every: '5m', atMost: '30s' };
+    const seldom: JobOptions = { every: '5m', atMost: '30s' };
     const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
     await time.settled(a.close());
     await time.advance(11.5 * MINUTE);
@@ -237,7 +237,7 @@ describe('missed ticks', () => {
   });
 
   it('are replaced by one run for the most recent tick if catchUp is "last"', async () => {
-    const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
+    const last: JobOptions = { ...EVERY_MINUTE, catchUp: 'last' };
     const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
     await time.advance(10 * MINUTE);
@@ -251,7 +251,7 @@ describe('missed ticks', () => {
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
     };
-    const last: OnceOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
+    const last: JobOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
     crew.start('a', last);
     crew.start('b', last);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000)).toEqual([

@@ -148,13 +148,13 @@ describe.each<[WatchDialect, Limits]>([
   it('another process continues a job if the process that runs the job dies', async () => {
     const options = { every: '10s', atMost: '10m', catchUp: 'last' } as const;
     const running = Promise.withResolvers<undefined>();
-    void first.leasehold.once('x', options).run(() => {
+    void first.leasehold.job('x', options).run(() => {
       running.resolve(undefined);
       return new Promise(() => undefined);
     });
     await served.time.settled(running.promise);
     const taken = Promise.withResolvers<undefined>();
-    void next.leasehold.once('x', options).run(() => taken.resolve(undefined));
+    void next.leasehold.job('x', options).run(() => taken.resolve(undefined));
     await served.time.advance(30_000);
     first.crash();
     // Without a working watch, a process polls. It starts its TTL countdown only when the last renewal is two TTLs old,

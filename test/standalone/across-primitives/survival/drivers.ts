@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { PARTITIONS, partitionOf } from '../../../../src/lock-server/server/messages.ts';
 import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
-import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { must } from '../../support/world/helpers.ts';
 import type { Pod, Program } from './pod.ts';
@@ -99,11 +99,11 @@ export const observer: Driver = {
     }, pod.deadline),
 };
 
-export function jobOf({ client, settings }: Pod, defaults: Partial<OnceOptions> = {}) {
+export function jobOf({ client, settings }: Pod, defaults: Partial<JobOptions> = {}) {
   return client.job(NAME, { atMost: '15m', ...defaults, ...settings.job });
 }
 
-export function job(defaults: Partial<OnceOptions>): Driver {
+export function job(defaults: Partial<JobOptions>): Driver {
   const runOf = (pod: Pod) => (run: ScheduledRun) => {
     pod.cluster.atMostOnce(`try ${String(run.tryNumber)} of ${run.tick.toISOString()}`);
     return pod.workUnder(NAME, run);

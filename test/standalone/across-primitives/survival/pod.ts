@@ -1,5 +1,5 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
-import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 import { firstAbort } from '../../../../src/util/abort.ts';
 import { pause } from '../../../../src/util/clock.ts';
@@ -20,7 +20,7 @@ export interface Settings {
   readonly count?: number;
   readonly parties?: number;
   readonly priority?: number;
-  readonly job?: Partial<OnceOptions>;
+  readonly job?: Partial<JobOptions>;
 }
 
 export type Program = (pod: Pod) => Promise<unknown>;

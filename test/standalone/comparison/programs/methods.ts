@@ -73,8 +73,8 @@ const USES: Record<string, Use> = {
   async extend({ self, record }) {
     const one = await self.lock('x').acquire({ atMost: '2s' });
     const all = await self.lockAll(['y', 'z']).acquire({ atMost: '2s' });
-    one.extend?.('5s');
-    all.extend?.('5s');
+    one.extend('5s');
+    all.extend('5s');
     for (const moment of ['within the extension', 'after the extension']) {
       await sleep(3_000);
       record(`valid ${moment}`, [one.valid, all.valid]);
@@ -86,10 +86,10 @@ const USES: Record<string, Use> = {
     while (holds.length < options.permits)
       holds.push(await self.semaphore('x', options).acquire({ atMost: '1m' }));
     for (let step = 0; step < 40; step += 1) {
-      for (const held of holds) held.extend?.('1m');
+      for (const held of holds) held.extend('1m');
       await sleep(250);
     }
-    for (const held of holds) held.extend?.('1h');
+    for (const held of holds) held.extend('1h');
     await sleep(2_000);
     const { holders } = await rival.semaphore('x', options).status();
     const leftMs = holders.map(
@@ -149,7 +149,7 @@ const USES: Record<string, Use> = {
   },
   async 'a job'({ self, rival, record }) {
     const job = self.job('x', JOB);
-    void rival.once('x', JOB).run(() => sleep(100));
+    void rival.job('x', JOB).run(() => sleep(100));
     await sleep(PROPAGATION_MS);
     await job.pause({ reason: 'maintenance' });
     record('status', summaryOf(await job.status()));

@@ -28,7 +28,7 @@ export const PROGRAMS = {
     const { read, write } = leasehold.readWriteLock('x');
     await (isFirst ? write : read).run(
       async (held) => {
-        held.extend?.('10s');
+        held.extend('10s');
         await work();
       },
       { atMost: '5s' },

@@ -42,7 +42,7 @@ const lead: Role = async (caller) => {
 const extendAndHang: Role = async (caller) => {
   const held = await caller.process.acquire('x', { atMost: 1_200 });
   await caller.work([held], 1_100);
-  if (held.valid) held.extend?.(1_000);
+  if (held.valid) held.extend(1_000);
   await caller.work([held], 500);
   await caller.work([held], 1_000);
   await held.release();
@@ -51,7 +51,7 @@ const extendAndHang: Role = async (caller) => {
 /** Publishes its limit while another process holds a permit too, which takes a patch of its entry. */
 const extendPermit: Role = async (caller) => {
   const held = await caller.process.acquire('x', { atMost: 1_100 }, PERMIT);
-  if (held.valid) held.extend?.(5_000);
+  if (held.valid) held.extend(5_000);
   await caller.work([held], 1_200);
   await held.release();
 };

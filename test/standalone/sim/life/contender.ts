@@ -24,7 +24,7 @@ export async function keepExtending(
   byMs: number,
 ): Promise<void> {
   while (held.valid) {
-    held.extend?.(byMs);
+    held.extend(byMs);
     await sleep(process, dice.between(100, 500));
   }
 }

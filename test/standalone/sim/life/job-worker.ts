@@ -1,5 +1,5 @@
 import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
-import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import type { Grant } from '../invariants/claims.ts';
 import type { TickChecker } from '../invariants/ticks.ts';
 import { send, sleep, type Actor } from './work.ts';
@@ -7,7 +7,7 @@ import { send, sleep, type Actor } from './work.ts';
 /** A scheduled job that several processes run. */
 export interface JobSpec {
   readonly name: string;
-  readonly options: OnceOptions;
+  readonly options: JobOptions;
   readonly ticks: TickChecker;
   /**
    * Whether fault injection has stopped. Without faults, each run of the job is short, and stops as soon as the run

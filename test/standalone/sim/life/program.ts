@@ -39,7 +39,7 @@ const TASKS: readonly Task[] = [
   ({ leasehold, work }) => leasehold.semaphore('slots', { permits: 2 }).run(work),
   ({ leasehold, work }) => leasehold.election('controller').run(work),
   ({ leasehold, pause }) =>
-    leasehold.once('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
+    leasehold.job('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
   ({ leasehold }) => leasehold.latch('ready', { count: 1 }).wait(),
   // Give each application its own barrier. With a shared barrier, the exit of one application would make the other
   // applications fail.

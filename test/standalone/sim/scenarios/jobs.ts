@@ -1,5 +1,5 @@
 import { wallTimeOf } from '../../../../src/testing/virtual/host.ts';
-import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { SERVERS } from '../faults/servers.ts';
@@ -37,7 +37,7 @@ export const jobs: Scenario = {
     const dice = new Dice(seed * 6_907);
     const retries = dice.pick([0, 2]) ?? 0;
     const ticks = new TickChecker('report', EVERY_MS, retries);
-    const options: OnceOptions = {
+    const options: JobOptions = {
       retries,
       // The backoff is short, so that all retries of a job that fails immediately finish before the next tick.
       backoff: dice.between(10, 500),

@@ -2,7 +2,7 @@ import { onTestFinished } from 'vitest';
 import { diagnoseJob, type ScheduleProblem } from '../../../../src/diagnosis/jobs.ts';
 import {
   untilAborted,
-  type OnceOptions,
+  type JobOptions,
   type ScheduledJob,
   type ScheduledRun,
 } from '../../../../src/index.ts';
@@ -10,7 +10,7 @@ import type { Lease } from '../../../../src/protocol/lease.ts';
 import { parseSchedule } from '../../../../src/protocol/schedule.ts';
 import { TestCluster, type TestProcess } from '../../../../src/testing/index.ts';
 
-interface ReplicaOptions extends Partial<OnceOptions> {
+interface ReplicaOptions extends Partial<JobOptions> {
   readonly ttl?: number;
   /** Makes each run last until its signal aborts. */
   readonly isSlow?: boolean;

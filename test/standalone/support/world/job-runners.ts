@@ -1,11 +1,11 @@
 import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
-import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
+import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
 /** The time until the first tick of a job that runs every minute. Virtual time starts 20 s before a full minute. */
 export const UNTIL_FIRST_MS = 20_000;
-export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
+export const EVERY_MINUTE: JobOptions = { every: '1m', atMost: '30s' };
 
 interface RunLog {
   readonly by: string;
