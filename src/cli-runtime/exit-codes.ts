@@ -62,6 +62,13 @@ export function exitCodeOfSignal(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }
 
+/** The exit codes of a process that a signal has ended without a chance to finish its requests. */
+export const CRASH_EXIT_CODES: ReadonlySet<number> = new Set(
+  (
+    ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGKILL', 'SIGSEGV', 'SIGSYS', 'SIGTRAP'] as const
+  ).map(exitCodeOfSignal),
+);
+
 const COLUMNS = 80;
 const INDENT = 9;
 

@@ -125,8 +125,8 @@ export class Announcement implements Announcer {
     this.#write(header, 0);
   }
 
-  sessionBegan({ name, uid, ttl }: AnnouncedSession): void {
-    this.#put(this.#sessions, name, { kind: 'session', name, uid, ttl });
+  sessionBegan({ name, uid, ttl, crashDelayMs }: AnnouncedSession): void {
+    this.#put(this.#sessions, name, { kind: 'session', name, uid, ttl, crashDelayMs });
   }
 
   sessionEnded(session: string): void {
@@ -145,9 +145,15 @@ export class Announcement implements Announcer {
     this.#clear(this.#attempts, attempt);
   }
 
-  termBegan({ election, identity, acquireTime }: AnnouncedTerm): void {
+  termBegan({ election, identity, acquireTime, crashDelayMs }: AnnouncedTerm): void {
     this.#acquireTimes.set(election, acquireTime);
-    this.#put(this.#terms, election, { kind: 'term', election, identity, acquireTime });
+    this.#put(this.#terms, election, {
+      kind: 'term',
+      election,
+      identity,
+      acquireTime,
+      crashDelayMs,
+    });
   }
 
   termEnded(election: string, acquireTime: string): void {

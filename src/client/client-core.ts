@@ -43,6 +43,8 @@ export interface ClientSettings {
   readonly identity: Identity;
   /** In seconds. */
   readonly ttl: number;
+  /** The option `crashDelay`. Undefined for the default. */
+  readonly crashDelayMs?: number | undefined;
   /** How long the session may be idle before it is ended, in milliseconds. */
   readonly restAfter?: number | undefined;
   /** Whether the permissions for Leases are known to exist. */
@@ -89,7 +91,7 @@ export class ClientCore {
   readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(transport: Requests, baseDeps: Deps, settings: ClientSettings, onClosed: () => void) {
-    const { namespace, identity, ttl, restAfter, isPermitted, announcer } = settings;
+    const { namespace, identity, ttl, crashDelayMs, restAfter, isPermitted, announcer } = settings;
     const { principal = new Principal() } = settings;
     const deps: Deps = {
       ...baseDeps,
@@ -107,6 +109,7 @@ export class ClientCore {
       ...identity,
       identity: identity.name,
       ttl,
+      crashDelayMs,
       restAfter,
       principal,
       announcer,
@@ -133,6 +136,7 @@ export class ClientCore {
       ...context,
       principal,
       announcer,
+      crashDelayMs,
       locks: this.locks,
       container: identity.container,
       podUid: identity.owner?.uid,

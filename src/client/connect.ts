@@ -7,6 +7,7 @@ import type { Observer, RenewalObserver } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
+import { parseCrashDelay } from '../protocol/crash-delay.ts';
 import { logTo, emitProcessWarning } from './log.ts';
 import { fanOut } from './observers.ts';
 import { openTelemetry } from './open-telemetry.ts';
@@ -76,6 +77,7 @@ export async function connectTo(
 ): Promise<Leasehold> {
   checkRuntime();
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
+  const crashDelayMs = parseCrashDelay(options.crashDelay);
   const restAfter = idleTimeoutOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
   const exitPolicy = exitPolicyOf(options.exitOnStuckWork);
@@ -130,6 +132,7 @@ export async function connectTo(
         namespace,
         identity,
         ttl,
+        crashDelayMs,
         restAfter,
         isPermitted,
         isForOthers,

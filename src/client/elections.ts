@@ -32,6 +32,7 @@ interface ElectionsContext {
   readonly container: string | undefined;
   readonly podUid: string | undefined;
   readonly isTermWatched: boolean;
+  readonly crashDelayMs: number | undefined;
   /** In a `TestCluster`, short durations put no load on a real API server. */
   readonly hasVirtualTime: boolean;
 }
@@ -86,11 +87,11 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, deps, tasks, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks, podUid, isTermWatched } = this.#context;
-    const pod = podUid === undefined ? undefined : { uid: podUid, container };
+    const { announcer = SILENT, locks, podUid, isTermWatched, crashDelayMs } = this.#context;
+    const pod = podUid === undefined ? undefined : { uid: podUid, container, crashDelayMs };
     const keepListed = candidateList({ deps, locks });
     const context = { api, deps, name, status, principal, announcer, keepListed, container, pod };
-    const election = new Election({ ...context, isTermWatched }, tasks, settings);
+    const election = new Election({ ...context, isTermWatched, crashDelayMs }, tasks, settings);
     // If the client is already closed, close the new election too, so that it rejects all calls.
     if (this.#closed) void election.close();
     return election;

@@ -49,6 +49,8 @@ export class Leasehold implements AsyncDisposable {
   readonly breaker: CircuitBreaker;
   /** @internal The session TTL, in milliseconds. */
   readonly ttlMs: number;
+  /** @internal The option `crashDelay`. Undefined for the default. */
+  readonly crashDelayMs: number | undefined;
   readonly #core: ClientCore;
   readonly #proxy: ShutdownProxy;
   readonly #untilAllClosed: (closing: Promise<void>) => Promise<unknown>;
@@ -74,6 +76,7 @@ export class Leasehold implements AsyncDisposable {
     this.clock = deps.clock;
     this.breaker = this.#core.breaker;
     this.ttlMs = this.#core.ttlMs;
+    this.crashDelayMs = settings.crashDelayMs;
   }
 
   /** @internal See {@link ClientCore.isUsingLeases}. */

@@ -26,6 +26,12 @@ export interface ConnectOptions {
    */
   readonly ttl?: Duration;
   /**
+   * If this process crashes, its locks, terms, runs and shards pass on no sooner than this, so that requests which it has
+   * already sent can finish. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only if all
+   * work checks the fencing token. A lock's `lockDelay` adds to it.
+   */
+  readonly crashDelay?: Duration;
+  /**
    * How long an idle session keeps renewing its Lease. A session is idle if it neither holds nor waits for a lock.
    * Renewals stop after one to two times this duration, and the next lock then costs one extra write. At least `'1s'`;
    * with `Infinity`, renewals never stop. The default is `'1m'`.

@@ -70,6 +70,7 @@ const CONNECTION: OptionTypes<ConnectOptions> = {
   namespace: 'string',
   identity: 'string',
   ttl: true,
+  crashDelay: true,
   logger: true,
   onEvent: 'function',
   checkPermissions: 'boolean',

@@ -56,6 +56,8 @@ export async function runOperator(
     () => Promise.resolve({ ...cluster, transport }),
     {
       checkPermissions: false,
+      // Two replicas can safely do the same work, so a late write of the last leader does no harm.
+      crashDelay: 0,
       logger,
     },
     { onRenewal: metrics.onRenewal },

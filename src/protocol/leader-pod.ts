@@ -8,12 +8,15 @@ export interface LeaderPod {
   readonly uid: string;
   /** A name, `ANY_CONTAINER` or `UNKNOWN_CONTAINER`. Undefined if the leader knows only its Pod. */
   readonly container: string | undefined;
+  /** The leader's `crashDelay`. Undefined for the default. */
+  readonly crashDelayMs?: number | undefined;
 }
 
 /** Names the Pod that writes this state of the Lease. A leader must do so in each write. */
 export function withLeaderPod(lease: Lease, pod: LeaderPod | undefined): Lease {
   if (!pod) return lease;
-  const note = { v: 1, uid: pod.uid, container: pod.container, renewal: renewalOf(lease) };
+  const { uid, container, crashDelayMs } = pod;
+  const note = { v: 1, uid, container, crashDelayMs, renewal: renewalOf(lease) };
   return annotated(lease, { [LEADER_POD_ANNOTATION]: JSON.stringify(note) });
 }
 
@@ -24,7 +27,9 @@ export function leaderPodOf(lease: Lease): LeaderPod | undefined {
   return unlessThrown(() => {
     const note = objectOf(JSON.parse(written));
     if (note.v !== 1 || note.renewal !== renewalOf(lease)) return undefined;
-    return { uid: text(note.uid), container: optional(note.container, text) };
+    const pod = { uid: text(note.uid), container: optional(note.container, text) };
+    const { crashDelayMs } = note;
+    return typeof crashDelayMs === 'number' && crashDelayMs >= 0 ? { ...pod, crashDelayMs } : pod;
   });
 }
 

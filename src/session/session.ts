@@ -1,6 +1,7 @@
 import { unlessAborted } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
+import { chosenCrashDelayOf, crashDelayFor } from '../protocol/crash-delay.ts';
 import { attemptId } from '../protocol/entry.ts';
 import type { Observer } from '../util/events.ts';
 import {
@@ -137,6 +138,7 @@ export class Session {
   readonly suffix: string;
   readonly uid: string;
   readonly ttl: number;
+  readonly crashDelayMs: number;
   /**
    * The Pod or user that owns the session, if known. Lock entries include this value for the admission policies to
    * check.
@@ -173,6 +175,7 @@ export class Session {
     this.suffix = suffix;
     this.uid = lease.metadata.uid ?? '';
     this.ttl = lease.spec?.leaseDurationSeconds ?? 0;
+    this.crashDelayMs = crashDelayFor(this.ttl * 1_000, chosenCrashDelayOf(lease));
     this.principal = lease.metadata.annotations?.[HOLDER_PRINCIPAL_ANNOTATION];
     this.#clock = deps.clock;
     this.#observe = deps.observe;

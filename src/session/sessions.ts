@@ -18,6 +18,7 @@ import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes, type Attempt } from './session.ts';
 import { SessionCreation } from './session-creation.ts';
 import { SessionCleanup } from './session-cleanup.ts';
+import { withCrashDelay } from '../protocol/crash-delay.ts';
 import { withTiming } from '../protocol/renewal-timing.ts';
 
 export interface SessionOptions {
@@ -26,6 +27,8 @@ export interface SessionOptions {
   readonly ttl: number;
   /** The interval between renewals, in milliseconds. By default it follows from the TTL. */
   readonly renewEvery?: number | undefined;
+  /** The option `crashDelay`. Undefined for the default. */
+  readonly crashDelayMs?: number | undefined;
   readonly owner: OwnerReference | undefined;
   readonly principal?: Principal;
   readonly container?: string | undefined;
@@ -264,7 +267,8 @@ export class Sessions {
     for (;;) {
       const now = microTime(clock.wall());
       const lease = newSessionLease({ ...about, now, principal: principal?.value });
-      const confirmed = await creation.send(withTiming(lease, timing), limits);
+      const timed = withCrashDelay(withTiming(lease, timing), about.crashDelayMs);
+      const confirmed = await creation.send(timed, limits);
       if (confirmed.kind === 'done') {
         if (isSessionRevoked(confirmed.body)) {
           // The CREATE succeeded but its response was lost, and someone has since revoked the session. No lock refers

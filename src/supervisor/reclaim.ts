@@ -3,6 +3,7 @@ import { linked } from '../util/abort.ts';
 import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, microTime, type Lease } from '../protocol/lease.ts';
+import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
 import { REVOKER } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../kube/outcome.ts';
@@ -37,6 +38,20 @@ const MAX_BACKOFF_MS = 500;
  * the supervisor revokes the session without waiting further.
  */
 const MAX_HEAD_START_MS = 50;
+
+/**
+ * Returns how many ms after the death of its process a session may be passed to {@link reclaim}. A lock server counts
+ * the crash delay itself, from the revocation.
+ */
+export function crashDelayOfSession({ attempts, ttl, crashDelayMs }: DeadSession): number {
+  const isInLease = attempts.some(({ lock }) => lock !== NO_LEASE);
+  return isInLease ? crashDelayFor(ttl * 1_000, crashDelayMs) : 0;
+}
+
+/** Returns how many ms after the death of its process a term may be passed to {@link giveUpTerm}. */
+export function crashDelayOfTerm({ crashDelayMs }: AnnouncedTerm): number {
+  return crashDelayFor(Infinity, crashDelayMs);
+}
 
 /**
  * Releases the locks of a dead process, and revokes its session. The steps, in order:

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { pause } from '../util/clock.ts';
 import { systemClock } from '../kube/system-clock.ts';
 import { supervise } from './application.ts';
-import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
+import { CRASH_EXIT_CODES, exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { SignalHandling } from '../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 import { backoffDelay } from '../util/backoff.ts';
@@ -11,12 +11,7 @@ import { backoffDelay } from '../util/backoff.ts';
  * The exit codes that indicate a crash. Node exits with 1 on an uncaught error. The lock server never uses these codes
  * for an intentional exit.
  */
-const CRASH_EXIT_CODES: ReadonlySet<number> = new Set([
-  1,
-  ...(['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGKILL', 'SIGSEGV', 'SIGTRAP'] as const).map(
-    exitCodeOfSignal,
-  ),
-]);
+const RESTART_EXIT_CODES: ReadonlySet<number> = new Set([1, ...CRASH_EXIT_CODES]);
 /** A server that crashes after running for this long is restarted without backoff. */
 const STABLE_AFTER_MS = 30_000;
 /** The backoff after repeated crashes. The first restart is immediate. */
@@ -56,7 +51,7 @@ export async function superviseServer(
   while (!shutdown.aborted) {
     const startedAt = clock.now();
     const code = await supervise(command, start, shutdown, SHUTDOWN_TIMEOUT_MS);
-    if (signals.received || !CRASH_EXIT_CODES.has(code)) return second.exitCode ?? code;
+    if (signals.received || !RESTART_EXIT_CODES.has(code)) return second.exitCode ?? code;
     if (clock.now() - startedAt > STABLE_AFTER_MS) restarts = 0;
     const backoffMs = restarts === 0 ? 0 : backoffDelay(BACKOFF, restarts - 1);
     const when = backoffMs === 0 ? 'at once' : `in ${String(backoffMs / 1_000)} s`;

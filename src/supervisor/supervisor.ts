@@ -1,10 +1,17 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { LeaseholdError, textOf } from '../util/errors.ts';
 import { WRITE_TIMEOUT_MS, leaseApi } from '../kube/lease/lease-api.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import type { AnnouncedProcess } from '../client/announcement.ts';
 import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import { Announcements, isChild, type Announced, type LastTerm } from './announcements.ts';
-import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
+import {
+  crashDelayOfSession,
+  crashDelayOfTerm,
+  giveUpTerm,
+  reclaim,
+  type DeadSession,
+} from './reclaim.ts';
 
 /**
  * The maximum time to spend on releasing a dead command's locks. Without this limit, a long TTL could delay the
@@ -68,7 +75,7 @@ export class Supervisor {
   }
 
   /**
-   * Releases the command's locks. Call this when the command has exited. Resolves when the locks are released, or after
+   * Releases the command's locks after their crash delay. Call this when the command has exited. Resolves when the locks are released, or after
    * a timeout. Never rejects.
    *
    * @param shutdown - aborts when a signal requests the shutdown of the command
@@ -112,14 +119,16 @@ export class Supervisor {
   ): Promise<PromiseSettledResult<ReclaimCounts>[]> {
     const giveUp = new AbortController();
     const late = Promise.withResolvers<never>();
-    const startedAt = performance.now();
+    // The timeouts count from the end of the crash delay.
+    const crashDelayMs = longestCrashDelayOf(own);
+    const startedAt = performance.now() + crashDelayMs;
     const end = (): void => {
       giveUp.abort();
       const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
       late.reject(new Error(`the API server did not respond to all requests within ${seconds} s`));
     };
     const timeoutMs = reclaimTimeoutOf(own);
-    const timers = [setTimeout(end, timeoutMs)];
+    const timers = [setTimeout(end, crashDelayMs + timeoutMs)];
     const onShutdown = (): void => {
       timers.push(setTimeout(end, this.#shutdownTimeoutMs - (performance.now() - startedAt)));
     };
@@ -130,7 +139,7 @@ export class Supervisor {
     };
     if (shutdown.aborted) onShutdown();
     else if (timeoutMs > SHUTDOWN_TIMEOUT_MS)
-      timers.push(setTimeout(logDelay, SHUTDOWN_TIMEOUT_MS));
+      timers.push(setTimeout(logDelay, crashDelayMs + SHUTDOWN_TIMEOUT_MS));
     shutdown.addEventListener('abort', onShutdown, { once: true });
     try {
       const reclaiming = own.flatMap(({ process, sessions, terms }) => [
@@ -149,7 +158,7 @@ export class Supervisor {
     session: DeadSession,
     signal: AbortSignal,
   ): Promise<ReclaimCounts> {
-    const casContext = await this.#casContextOf(process);
+    const casContext = await this.#casContextAfter(crashDelayOfSession(session), process);
     // Stop retrying after the TTL: by then the waiters have revoked the session themselves.
     const retrySignal = AbortSignal.any([signal, AbortSignal.timeout(session.ttl * 1_000)]);
     return { ...NOTHING, sessions: 1, ...(await reclaim(casContext, session, retrySignal)) };
@@ -160,8 +169,16 @@ export class Supervisor {
     term: LastTerm,
     signal: AbortSignal,
   ): Promise<ReclaimCounts> {
-    const isGivenUp = await giveUpTerm(await this.#casContextOf(process), term, signal);
+    const casContext = await this.#casContextAfter(crashDelayOfTerm(term), process);
+    const isGivenUp = await giveUpTerm(casContext, term, signal);
     return { ...NOTHING, terms: isGivenUp ? 1 : 0 };
+  }
+
+  /** No signal ends this wait: requests of the dead process may still run, also during a shutdown. */
+  async #casContextAfter(crashDelayMs: number, process: AnnouncedProcess): Promise<CasContext> {
+    const waited = crashDelayMs > 0 ? delay(crashDelayMs) : undefined;
+    const [casContext] = await Promise.all([this.#casContextOf(process), waited]);
+    return casContext;
   }
 
   async #casContextOf(process: AnnouncedProcess): Promise<CasContext> {
@@ -212,6 +229,15 @@ export class Supervisor {
       `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks are then freed only after their ttl; ${REMEDY}`,
     );
   }
+}
+
+/** How many ms after the death of the command the supervisor starts its last release. */
+function longestCrashDelayOf(own: readonly Announced[]): number {
+  const delays = own.flatMap(({ sessions, terms }) => [
+    ...sessions.map(crashDelayOfSession),
+    ...terms.map(crashDelayOfTerm),
+  ]);
+  return Math.max(...delays);
 }
 
 /**

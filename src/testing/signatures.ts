@@ -17,6 +17,7 @@ import type { TestProcessOptions } from './test-process.ts';
 const NAME: Positional = { expected: 'a name', accepts: (name) => typeof name === 'string' };
 const PROCESS: OptionTypes<TestProcessOptions> = {
   ttl: true,
+  crashDelay: true,
   namespace: 'string',
   onEvent: 'function',
   exitOnStuckWork: true,

@@ -1,6 +1,7 @@
 import { ttlSeconds, type Duration } from '../util/duration.ts';
 import { textOf } from '../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../util/events.ts';
+import { parseCrashDelay } from '../protocol/crash-delay.ts';
 import { exitPolicyOf } from '../client/exit-policy.ts';
 import { Leasehold } from '../client/leasehold.ts';
 import { fanOut } from '../client/observers.ts';
@@ -15,6 +16,8 @@ import { PROCESS_METHODS } from './signatures.ts';
 export interface TestProcessOptions {
   /** The TTL of the process's session, as in `connect`. The default is 15 s. */
   readonly ttl?: Duration;
+  /** As in `connect`. After {@link TestProcess.crash}, the locks of the process wait for its TTL in any case. */
+  readonly crashDelay?: Duration;
   /** The namespace of the process. If omitted, the namespace `default` is used. */
   readonly namespace?: string;
   /** Called with every event, see `connect`. */
@@ -68,6 +71,7 @@ export class TestProcess {
         namespace,
         identity: { name, owner: undefined },
         ttl: ttlSeconds(ttl, 'ttl'),
+        crashDelayMs: parseCrashDelay(options.crashDelay),
         network: network.of(this.#host),
         untilTimeStops: () => time.untilStopped(),
       },

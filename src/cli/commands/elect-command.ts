@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../util/errors.ts';
+import { crashDelayFor } from '../../protocol/crash-delay.ts';
 import type { Leadership, Leasehold } from '../../index.ts';
 import {
   addConnectionOptions,
@@ -13,9 +14,10 @@ import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/co
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { chosenCrashDelay, crashDelayOption, type CrashDelayFlags } from './crash-delay-option.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
 
-interface ElectFlags extends ConnectionFlags, SignalFlags {
+interface ElectFlags extends ConnectionFlags, CrashDelayFlags, SignalFlags {
   readonly ttl?: string;
   readonly leaseDuration: string;
   readonly renewDeadline: string;
@@ -57,6 +59,10 @@ When the term is lost
   --renew-deadline and --lease-duration, before anybody else can lead. For the
   watchdog, signals, terminals, leftover processes and Windows, see
   'leasehold exec --help'.
+
+When the command crashes
+  by SIGKILL, SIGABRT, SIGSEGV or the like, leasehold resigns after
+  --crash-delay, because the command's last requests may still run.
 
 With --http
   programs in any language can query the leader, and the command is optional:
@@ -108,6 +114,7 @@ export function addElectCommand(program: Command): void {
       '10s',
     )
     .option('--retry-period <duration>', 'how often a leader renews', '2s')
+    .addOption(crashDelayOption())
     .option(
       '--identity <name>',
       "this candidate's name in the Lease (default: the Pod or host name, and a random suffix)",
@@ -143,6 +150,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
         }
       : electionTimes({ ttl: ttlSeconds(ttl, '--ttl') * 1_000 });
   const marginMs = times.leaseDuration - times.renewDeadline;
+  const crashDelayMs = crashDelayFor(times.leaseDuration, chosenCrashDelay(flags));
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
   try {
@@ -169,7 +177,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
       }
       for (;;) {
         const acquire = (): Promise<Leadership> => election.acquireDespiteRejections(options);
-        const guard = new CommandGuard(marginMs, policy);
+        const guard = new CommandGuard(marginMs, policy, crashDelayMs);
         const code = await runTerm(acquire, command, guard, signals, server);
         if (code !== undefined) return code;
         if (signals.isTerminating) return exitCodeOfSignal('SIGTERM');
@@ -217,14 +225,15 @@ function numberOf(text: string): number {
  * fewer verbs.
  */
 async function openForElection(flags: ElectFlags): Promise<Leasehold> {
+  const { crashDelay } = flags;
   const purpose = { isForOthers: flags.http !== undefined };
   try {
-    if (flags.http === undefined) return await open(flags, {}, purpose);
+    if (flags.http === undefined) return await open(flags, { crashDelay }, purpose);
     const { connectSidecar } = await import('../../sidecar/startup.ts');
-    return await connectSidecar((options) => open(flags, options, purpose));
+    return await connectSidecar((options) => open(flags, { ...options, crashDelay }, purpose));
   } catch (error) {
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    return open(flags, { checkPermissions: false }, purpose);
+    return open(flags, { checkPermissions: false, crashDelay }, purpose);
   }
 }
 

@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
+import { crashDelayFor } from '../../protocol/crash-delay.ts';
 import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import { formatMetadata } from '../../protocol/metadata.ts';
 import { MARGIN } from '../../protocol/validity.ts';
@@ -18,11 +19,12 @@ import { exitCodeOfError, reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { permitsFailure } from '../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { chosenCrashDelay, crashDelayOption, type CrashDelayFlags } from './crash-delay-option.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
 import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
 import { WaitMessages } from './wait-messages.ts';
 
-interface ExecFlags extends ConnectionFlags, SignalFlags {
+interface ExecFlags extends ConnectionFlags, CrashDelayFlags, SignalFlags {
   readonly timeout?: string;
   readonly try?: true;
   readonly permits?: number;
@@ -79,6 +81,10 @@ When the command ends
   SIGKILL. Only then is the lock released. Use 'setsid' for a daemon that
   continues without the lock.
 
+When the command crashes
+  by SIGKILL, SIGABRT, SIGSEGV or the like, leasehold keeps the lock for
+  --crash-delay and --lock-delay, because its last requests may still run.
+
 In a terminal
   the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
   stdout are a terminal and /bin/sh supports job control. A suspended leasehold
@@ -124,9 +130,10 @@ export function addExecCommand(program: Command): void {
       'how long the lock stays taken if its holder dies: 2s to 3600s',
       '15s',
     )
+    .addOption(crashDelayOption())
     .option(
       '--lock-delay <duration>',
-      'extra time that the lock stays taken if its holder dies, for requests still in flight: 1s to 3600s',
+      'extra time that the lock stays taken if its holder dies or its command crashes, for slow requests: 1s to 3600s',
     )
     .option(
       '--metadata <key=value>',
@@ -152,16 +159,17 @@ async function execute(
   flags: ExecFlags,
 ): Promise<number> {
   checkCanStopCommands();
-  const marginMs = ttlSeconds(flags.ttl, '--ttl') * 1_000 * MARGIN;
+  const ttlMs = ttlSeconds(flags.ttl, '--ttl') * 1_000;
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
-  lockDelaySeconds(flags.lockDelay, '--lock-delay');
+  const lockDelayMs = (lockDelaySeconds(flags.lockDelay, '--lock-delay') ?? 0) * 1_000;
+  const crashDelayMs = crashDelayFor(ttlMs, chosenCrashDelay(flags));
   const messages = new WaitMessages(name, flags);
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
-  const guard = new CommandGuard(marginMs, policy);
+  const guard = new CommandGuard(ttlMs * MARGIN, policy, crashDelayMs + lockDelayMs);
   try {
-    const options = { ttl: flags.ttl, ...messages.connectOptions };
+    const options = { ttl: flags.ttl, crashDelay: flags.crashDelay, ...messages.connectOptions };
     const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
     signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
     try {

@@ -16,8 +16,9 @@ The command
 
 When the command dies
   by a signal, for lack of memory, or by an exit without close(), leasehold run
-  releases the command's locks and leaderships within milliseconds, so nobody
-  has to wait for the TTL. The exit code is still that of the command.
+  releases the command's locks and leaderships, so nobody has to wait for the
+  TTL. It first waits 3 s, because the command's last requests may still run:
+  see the option crashDelay of connect(). The exit code is that of the command.
 
 If the API server does not respond
   leasehold run retries the release until the TTL expires, but for at most a
@@ -45,8 +46,10 @@ Exit code: the command's own, or
 export function addRunCommand(program: Command): void {
   program
     .command('run')
-    .summary('run an application, and free its locks at once if it dies')
-    .description('Runs an application. If it dies, its locks are released within milliseconds.')
+    .summary('run an application, and free its locks if it dies')
+    .description(
+      'Runs an application. If it dies, its locks are released without waiting for the TTL.',
+    )
     .usage('-- COMMAND [ARGUMENT...]')
     .argument('<command...>', 'the command to run, and its arguments')
     .addHelpText('after', MANUAL)

@@ -135,7 +135,8 @@ async function runServer(
   };
   const leasehold = await open(
     flags,
-    { ttl: flags.ttl, onEvent },
+    // Clients ignore the late messages of a partition's previous owner.
+    { ttl: flags.ttl, crashDelay: 0, onEvent },
     { isSupervised: true, onRenewal: metrics.onRenewal },
   );
   const probes = await serveProbes(metrics, httpPort);

@@ -38,12 +38,16 @@ export interface AnnouncedSession {
   readonly uid: string;
   /** The session's TTL, in seconds. */
   readonly ttl: number;
+  /** How long the supervisor waits after the death of the process. Undefined for the default. */
+  readonly crashDelayMs?: number | undefined;
 }
 
 export interface AnnouncedTerm {
   readonly election: string;
   readonly identity: string;
   readonly acquireTime: string;
+  /** See {@link AnnouncedSession.crashDelayMs}. */
+  readonly crashDelayMs?: number | undefined;
 }
 
 export const SILENT: Announcer = {

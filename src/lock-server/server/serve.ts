@@ -1,5 +1,6 @@
 import { firstAbort } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
+import { chosenCrashDelayOf, crashDelayFor } from '../../protocol/crash-delay.ts';
 import { entryOf } from '../../protocol/schedule.ts';
 import { SECRET_ANNOTATION } from '../../protocol/lease.ts';
 import { isSessionRevoked, isSession } from '../../protocol/session-lease.ts';
@@ -108,7 +109,7 @@ export async function serve(
         metadata.annotations?.[SECRET_ANNOTATION] === secretHash(secret)
       );
     },
-    watchForDeath: sessionWatcher(context, name),
+    watchForDeath: sessionWatcher(context, name, ttl),
   });
   const servePartition = async (owned: OwnedShard): Promise<void> => {
     const { shard: number, signal: leave } = owned;
@@ -152,10 +153,13 @@ export async function serve(
 }
 
 /**
- * Returns a function that watches the session of a disconnected client, and calls `onDead` once the session is revoked.
- * A client with a revoked session no longer relies on its locks.
+ * Returns a function that watches the session of a disconnected client, and calls `onDead` once the session is revoked
+ * and the crash delay has passed. A client with a revoked session no longer relies on its locks.
+ *
+ * @param ttl - the clients' TTL, in milliseconds
  */
-function sessionWatcher({ api, deaths }: ServeContext, name: string) {
+function sessionWatcher({ api, deps, deaths }: ServeContext, name: string, ttl: number) {
+  const { clock } = deps;
   let watched = 0;
   return (session: string, uid: string | undefined, onDead: () => void): (() => void) => {
     if (watched >= MAX_WATCHED_SESSIONS) return () => undefined;
@@ -171,10 +175,21 @@ function sessionWatcher({ api, deaths }: ServeContext, name: string) {
     const follow = (sessionUid: string): void => {
       if (isOver) return;
       const entry = entryOf({ id: '', session, sessionUid, ttl: WATCH_TTL_SECONDS });
-      const check = (): void => {
-        if (isOver || !deaths.isDead(entry)) return;
+      const finish = (): void => {
+        if (isOver) return;
         end();
         onDead();
+      };
+      let isRevoked = false;
+      const check = (): void => {
+        if (isOver || isRevoked || !deaths.isDead(entry)) return;
+        isRevoked = true;
+        cleanups.push(clock.schedule(crashDelayFor(ttl, undefined), finish));
+        // The session may state a shorter delay.
+        void api.get(session).then((read) => {
+          if (isOver || read.kind !== 'done' || read.body.metadata.uid !== sessionUid) return;
+          cleanups.push(clock.schedule(crashDelayFor(ttl, chosenCrashDelayOf(read.body)), finish));
+        });
       };
       cleanups.push(deaths.subscribe(check), deaths.follow(entry, name, 0));
       soon(check);

@@ -294,7 +294,8 @@ export class Campaign {
   #announce(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
-    announcer.termBegan({ election: name.lease, identity, acquireTime });
+    const { crashDelayMs } = this.#candidate;
+    announcer.termBegan({ election: name.lease, identity, acquireTime, crashDelayMs });
   }
 
   /**

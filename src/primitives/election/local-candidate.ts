@@ -2,6 +2,7 @@ import { isAborted, unlessAborted } from '../../util/abort.ts';
 import type { Announcer } from '../../kube/lease/announcer.ts';
 import type { Candidate } from '../../protocol/candidates.ts';
 import { inBackground, pause } from '../../util/clock.ts';
+import { crashDelayFor } from '../../protocol/crash-delay.ts';
 import { isFree, termOf } from '../../protocol/election-lease.ts';
 import { textOf } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
@@ -39,6 +40,8 @@ export interface ElectionContext {
   readonly pod?: LeaderPod | undefined;
   /** Whether the leader watches its Lease, to notice at once if the operator takes it for dead. */
   readonly isTermWatched?: boolean;
+  /** The option `crashDelay`. Undefined for the default. */
+  readonly crashDelayMs?: number | undefined;
 }
 
 /**
@@ -88,6 +91,10 @@ export class LocalCandidate {
   get mayLeadFrom(): number {
     const since = this.#isChecked ? this.#healthySince : undefined;
     return since === undefined ? Number.POSITIVE_INFINITY : since + this.settings.standFor;
+  }
+
+  get crashDelayMs(): number {
+    return crashDelayFor(this.settings.leaseDuration, this.context.crashDelayMs);
   }
 
   subscribe(listener: () => void): () => void {

@@ -114,9 +114,15 @@ export class TermLease {
   start(): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
+    const { crashDelayMs } = this.#candidate;
     // Send this term's `acquireTime` to the supervisor (the parent process) again. The campaign may have sent another
     // write after the winning write. The supervisor would then have the `acquireTime` of the wrong write.
-    announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
+    announcer.termBegan({
+      election: name.lease,
+      identity,
+      acquireTime: this.#acquireTime,
+      crashDelayMs,
+    });
     announcer.seen?.(name.lease, this.#keepAlive.lease);
     this.#keepAlive.start();
     if (this.#candidate.context.isTermWatched && this.valid) this.#watch();

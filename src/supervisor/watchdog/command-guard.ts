@@ -7,7 +7,7 @@ import {
   ownOrigin,
   watchdogVariables,
 } from './command-processes.ts';
-import { exitCodeOf, type CommandOutcome } from './command-outcome.ts';
+import { exitCodeOf, hasCrashed, type CommandOutcome } from './command-outcome.ts';
 import { TerminalJob } from './terminal-job.ts';
 import { WATCHDOG } from '../../cli-runtime/programs.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
@@ -57,6 +57,14 @@ export function checkCanStopCommands(): void {
   );
 }
 
+async function outlastRequests(delayMs: number): Promise<void> {
+  if (delayMs === 0) return;
+  printMessage(
+    `the command has crashed: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
+  );
+  await delay(delayMs);
+}
+
 /**
  * Runs one command under a watchdog process (`watchdog.ts`), and tells the watchdog until when the lock is valid.
  * Create this object before the lock is granted, so that the watchdog is ready in time.
@@ -64,6 +72,7 @@ export function checkCanStopCommands(): void {
 export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
   readonly #policy: SignalPolicy;
+  readonly #delayAfterCrashMs: number;
   readonly #origin = ownOrigin();
   readonly #watchdog: ChildProcess;
   readonly #ended = Promise.withResolvers<CommandOutcome>();
@@ -77,8 +86,12 @@ export class CommandGuard implements SignalReceiver {
   #protection: Protection | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param margin - milliseconds from losing the lock or leadership until another process can take over */
-  constructor(margin: number, policy: SignalPolicy) {
+  /**
+   * @param margin - milliseconds from losing the lock or leadership until another process can take over
+   * @param delayAfterCrashMs - the crash delay, plus any lock-delay
+   */
+  constructor(margin: number, policy: SignalPolicy, delayAfterCrashMs: number) {
+    this.#delayAfterCrashMs = delayAfterCrashMs;
     this.#policy = policy;
     this.#margin = margin;
     const { NODE_OPTIONS: _, ...env } = process.env;
@@ -101,6 +114,7 @@ export class CommandGuard implements SignalReceiver {
 
   /**
    * Runs the command until all its processes have exited. Prints the reason if the command did not exit by itself.
+   * After a crash, also waits for the requests that the command has sent.
    *
    * @param variables - added to the environment
    * @returns the exit code; undefined if the command was terminated because the lock or term was lost
@@ -126,16 +140,19 @@ export class CommandGuard implements SignalReceiver {
     protection.signal.addEventListener('abort', stop, { once: true });
     if (protection.signal.aborted) stop();
     this.#extend();
+    let outcome: CommandOutcome;
     try {
-      const outcome = await this.#ended.promise;
+      outcome = await this.#ended.promise;
       await this.#job?.close();
-      return exitCodeOf(outcome, command, protection.signal);
     } finally {
       this.#protection = undefined;
       clearTimeout(this.#timer);
       protection.signal.removeEventListener('abort', stop);
       signals.forwardTo(undefined);
     }
+    const code = exitCodeOf(outcome, command, protection.signal);
+    if (hasCrashed(outcome)) await outlastRequests(this.#delayAfterCrashMs);
+    return code;
   }
 
   /** Disconnects from the watchdog. An unused watchdog then exits. */

@@ -1,5 +1,5 @@
 import { notStarted, reasonOf } from '../../cli-runtime/exit-code-of.ts';
-import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import { CRASH_EXIT_CODES, EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import type { FromWatchdog } from './watchdog-messages.ts';
 
@@ -7,6 +7,16 @@ import type { FromWatchdog } from './watchdog-messages.ts';
 export type CommandOutcome =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
+
+/**
+ * Whether the command may have died in the middle of a request. The exit code counts too, because a shell reports the
+ * signal of its last program that way.
+ */
+export function hasCrashed(ending: CommandOutcome): boolean {
+  if (ending.type !== 'ended') return ending.type === 'unwatched';
+  const { code, signal } = ending;
+  return CRASH_EXIT_CODES.has(signal === null ? (code ?? 0) : exitCodeOfSignal(signal));
+}
 
 /** Prints the reason unless the command exited by itself. Returns undefined if the lock or term was lost. */
 export function exitCodeOf(

@@ -7,6 +7,7 @@ import { connect } from '../../../src/index.ts';
 const [ending = '', ...locks] = process.argv.slice(2);
 const election = process.env.ELECTION;
 const namespaces = (process.env.NAMESPACES ?? '').split(' ');
+const crashDelay = process.env.CRASH_DELAY;
 const kubeconfig = process.env.OWN_KUBECONFIG;
 
 const clients = await Promise.all(
@@ -14,6 +15,7 @@ const clients = await Promise.all(
     connect({
       namespace,
       ...(kubeconfig === undefined ? {} : { kubeconfig }),
+      ...(crashDelay === undefined ? {} : { crashDelay }),
       ttl: '600s',
       identity: 'supervised',
       onEvent: (event) => {

@@ -82,13 +82,15 @@ async function sessions(inNamespace = namespace): Promise<string[]> {
 }
 
 describe('when the application dies, leasehold run', () => {
-  test("hands the application's lock to a waiter that has just queued", async () => {
+  test("hands the application's lock to a waiter that has just queued, after 3 s", async () => {
     const program = run(application('live', 'killed'));
     const { pid, fence } = await holding(program);
     const waiting = next.leasehold.lock('killed').acquire({ timeout });
     await next.event('waiting');
+    const killedAt = performance.now();
     process.kill(pid, 'SIGKILL');
     const held = await waiting;
+    expect(performance.now() - killedAt).toBeGreaterThanOrEqual(3_000);
     expect(held.fence).toBeGreaterThan(fence);
     expectNobodyRevoked();
     const { code, errors } = await program.finished;
@@ -100,13 +102,15 @@ describe('when the application dies, leasehold run', () => {
     expect(await sessions()).toEqual([]);
   });
 
-  test("releases the application's leadership, so that another candidate leads", async () => {
+  test("releases the application's leadership after 3 s, so that another candidate leads", async () => {
     const program = run(application('live', 'led'), { ELECTION: 'led-election' });
     const { pid } = await holding(program);
     const campaign = next.leasehold.election('led-election').acquire();
     const lease = await readLease(cluster, namespace, 'led-election');
+    const killedAt = performance.now();
     process.kill(pid, 'SIGKILL');
     const term = await campaign;
+    expect(performance.now() - killedAt).toBeGreaterThanOrEqual(3_000);
     // This message proves that `leasehold run` released the leadership. Otherwise the leadership could have just
     // expired.
     expect((await program.finished).errors).toMatch(/gave up 1 leadership\(s\)/);
@@ -115,6 +119,32 @@ describe('when the application dies, leasehold run', () => {
     expect(after?.spec).toMatchObject({ holderIdentity: term.identity, leaseTransitions: 1 });
     await term.resign();
   });
+
+  test('keeps the crash delay during a shutdown', { tags: 'long' }, async () => {
+    const program = run(application('live', 'terminated'));
+    await holding(program);
+    const waiting = next.leasehold.lock('terminated').acquire({ timeout });
+    await next.event('waiting');
+    const killedAt = performance.now();
+    program.child.kill('SIGTERM');
+    await waiting;
+    expect(performance.now() - killedAt).toBeGreaterThanOrEqual(3_000);
+    expect(await program.finished).toMatchObject({ code: 143 });
+  });
+
+  test(
+    'states a crashDelay of 0 in the session, and frees the lock',
+    { tags: 'long' },
+    async () => {
+      const program = run(application('live', 'fenced'), { CRASH_DELAY: '0s' });
+      const { pid } = await holding(program);
+      const [session = ''] = await sessions();
+      const { annotations } = (await readLease(cluster, namespace, session))?.metadata ?? {};
+      expect(annotations).toMatchObject({ 'leasehold.dev/crash-delay': '0ms' });
+      process.kill(pid, 'SIGKILL');
+      expect((await program.finished).errors).toMatch(/cleaned up 1 lock/);
+    },
+  );
 
   test.each([
     ['abort', 134],

@@ -38,14 +38,16 @@ describe('after the crash of a lock server', () => {
     await time.settled(waiting, 100);
   });
 
-  it("the new server frees a crashed client's lock once the client's session is revoked", async () => {
+  it("the new server frees a crashed client's lock 3 s after the client's session is revoked", async () => {
     const { world, time, first, a, b } = await withHolder();
     const next = acquire(b);
     await world.serveFor('second', 1_500);
     a.crash();
     world.crash(first);
     world.revokeSessions(a);
-    await time.settled(next, 1_000);
+    const revokedAt = time.now;
+    await time.settled(next, 4_000);
+    expect(time.now - revokedAt).toBeGreaterThanOrEqual(3_000);
   });
 
   it('a lock never has two holders if the write of the client list is delayed', async () => {

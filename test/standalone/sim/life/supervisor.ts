@@ -4,10 +4,17 @@ import type {
   Announcer,
 } from '../../../../src/kube/lease/announcer.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
+import { pause } from '../../../../src/util/clock.ts';
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { leaseApi } from '../../../../src/kube/lease/lease-api.ts';
 import type { LastTerm } from '../../../../src/supervisor/announcements.ts';
-import { giveUpTerm, reclaim, type DeadSession } from '../../../../src/supervisor/reclaim.ts';
+import {
+  crashDelayOfSession,
+  crashDelayOfTerm,
+  giveUpTerm,
+  reclaim,
+  type DeadSession,
+} from '../../../../src/supervisor/reclaim.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { SimulatedRequests } from '../world/requests.ts';
 import type { World } from '../world/world.ts';
@@ -67,10 +74,11 @@ export class AnnouncementLog implements Announcer {
   }
 
   read(): DeadSession[] {
-    return [...this.#sessions.values()].map(({ name, uid, ttl }) => ({
+    return [...this.#sessions.values()].map(({ name, uid, ttl, crashDelayMs }) => ({
       name,
       uid,
       ttl,
+      crashDelayMs,
       attempts: [...this.#attempts]
         .filter(([, { session }]) => session === name)
         .map(([id, { lock }]) => ({ id, lock, seen: this.#seen.get(id) })),
@@ -88,11 +96,19 @@ export async function runSupervisorCleanup(
   const requests = new SimulatedRequests(world, host, `supervisor of ${name}`);
   const context = { api: leaseApi(requests, 'default', REQUEST_DEADLINE_MS), clock: host };
   const giveUp = new AbortController();
-  const cancel = host.schedule(MAX_RECLAIM_MS, () => giveUp.abort());
+  const [sessions, terms] = [announcements.read(), announcements.lastTerms()];
+  const delays = [...sessions.map(crashDelayOfSession), ...terms.map(crashDelayOfTerm)];
+  const cancel = host.schedule(Math.max(0, ...delays) + MAX_RECLAIM_MS, () => giveUp.abort());
   const { signal } = giveUp;
   const results = await Promise.allSettled([
-    ...announcements.read().map((session) => reclaim(context, session, signal)),
-    ...announcements.lastTerms().map((term) => giveUpTerm(context, term, signal)),
+    ...sessions.map(async (session) => {
+      await pause(host, crashDelayOfSession(session));
+      return reclaim(context, session, signal);
+    }),
+    ...terms.map(async (term) => {
+      await pause(host, crashDelayOfTerm(term));
+      return giveUpTerm(context, term, signal);
+    }),
   ]);
   cancel();
   for (const result of results) {

@@ -26,6 +26,8 @@ import type { World } from './world.ts';
 export interface ProcessOptions {
   /** The session TTL in seconds; 15 by default. */
   readonly ttl?: number;
+  /** The option `crashDelay`. */
+  readonly crashDelayMs?: number | undefined;
   readonly announcer?: Announcer;
   /** The application's event handler. */
   readonly onEvent?: Observer;
@@ -84,6 +86,7 @@ export class VirtualProcess {
       namespace: 'default',
       identity: { name: this.#identity, owner, container, isReservation },
       ttl,
+      crashDelayMs: options.crashDelayMs,
       restAfter,
       announcer: this.#registeringSessions(options.announcer ?? SILENT),
       network: world.connections.of(this),
