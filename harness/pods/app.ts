@@ -122,6 +122,7 @@ async function hold(): Promise<void> {
   await aborted(held.signal);
   clearInterval(logTimer);
   log('held', { fence, valid: held.valid });
+  await held.release();
 }
 
 async function turns(): Promise<void> {

@@ -3,6 +3,8 @@ import { isError, isLeaseholdError, textOf, unlessThrown } from '../util/errors.
 import type { LeaseholdEvent } from '../util/events.ts';
 import type { Wait } from './task-tracker.ts';
 
+/** The grace period after `atMost`, in which the work of a lock or job can still stop cleanly. */
+export const GRACE_MS = 5_000;
 /** How long work may continue after its signal before it is reported. */
 const WARN_AFTER_MS = 5_000;
 /** The work gets this fraction of the time until a takeover. The rest covers clock drift and the exit itself. */

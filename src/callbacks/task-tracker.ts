@@ -48,6 +48,7 @@ export class TaskTracker {
   /** The number of running tasks, including those that have lost their locks. */
   #unfinished = 0;
   readonly #onFinished: (() => void)[] = [];
+  readonly #onIdle: (() => void)[] = [];
 
   get names(): readonly string[] {
     return [...new Set([...this.#running].map(({ what }) => what))];
@@ -79,10 +80,17 @@ export class TaskTracker {
     return new Promise((resolve) => this.#onFinished.push(resolve));
   }
 
+  /** Like {@link finished}, but does not wait for tasks that have lost their locks. */
+  idle(): Promise<void> {
+    if (this.#running.size === 0) return Promise.resolve();
+    return new Promise((resolve) => this.#onIdle.push(resolve));
+  }
+
   /** Makes `close()` stop waiting for this callback, because the callback has ended or lost all its locks. */
   leave(work: Work): void {
     work.isOver = true;
     if (this.#running.delete(work) && closing.size > 0) breakDeadlocks();
+    if (this.#running.size === 0) while (this.#onIdle.length > 0) this.#onIdle.pop()?.();
   }
 
   /**

@@ -27,6 +27,7 @@ import { DeathDetector } from '../session/liveness/death-detector.ts';
 import { Sessions } from '../session/sessions.ts';
 import { linked } from '../util/abort.ts';
 import type { Deps } from '../util/deps.ts';
+import { ReleaseWait } from '../callbacks/release-wait.ts';
 import { TaskTracker } from '../callbacks/task-tracker.ts';
 import { Elections } from './elections.ts';
 import type { Identity } from './identity.ts';
@@ -34,6 +35,11 @@ import { SharedState } from './shared-state.ts';
 
 /** How long `close()` waits for aborted `run()` callbacks before it emits a `close-waits` event. */
 const CLOSE_WARNING_MS = 5_000;
+/** How long a signal that will end the process waits for the release of what `acquire()` has returned. */
+export const RELEASE_WAIT_MS = 5_000;
+
+/** After a `handled-signal`, a listener of the application keeps the process running. */
+export type CloseCause = 'call' | 'signal' | 'handled-signal';
 
 /** Counts the `LockServer` clients of this process. Each has its number in its keys, so their locks are never confused. */
 let clients = 0;
@@ -88,6 +94,7 @@ export class ClientCore {
   readonly #untilTimeStops: ClientSettings['untilTimeStops'];
   readonly #onClosed: () => void;
   readonly #ending = new AbortController();
+  readonly #releaseWait = new ReleaseWait();
   readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(transport: Requests, baseDeps: Deps, settings: ClientSettings, onClosed: () => void) {
@@ -97,6 +104,7 @@ export class ClientCore {
       ...baseDeps,
       // `close()` reports all slow callbacks in one event. A sidecar delays its step-down on purpose, for its programs.
       isStepDownWarningMuted: () => this.isClosing || settings.isForOthers === true,
+      releaseWait: this.#releaseWait,
     };
     const requests = new CircuitBreaker(transport, deps, namespace);
     this.breaker = requests;
@@ -205,16 +213,27 @@ export class ClientCore {
   }
 
   /** See `Leasehold.close()`. The listeners that it notifies may call it again. */
-  close(): Promise<void> {
+  close(cause: CloseCause = 'call'): Promise<void> {
+    // The caller of `close()` may be the holder, so a call never waits for a release.
+    if (cause === 'call') this.#releaseWait.end();
+    else if (!this.isClosing) this.#releaseWait.start();
     if (!this.isClosing) this.#closed.resolve(this.#close());
+    if (cause === 'signal') this.#limitReleaseWait();
     return this.context.tasks.untilClosed(this.closed);
+  }
+
+  /** The process ends when the client has closed. Until its callbacks have ended, unreleased work could continue too. */
+  #limitReleaseWait(): void {
+    const { deps, tasks } = this.context;
+    const end = (): void => void tasks.idle().then(() => this.#releaseWait.end());
+    void this.closed.then(deps.clock.schedule(RELEASE_WAIT_MS, end));
   }
 
   async #close(): Promise<void> {
     this.#ending.abort();
     const { deps, tasks, deaths, sessions } = this.context;
     const stopWaiting = deps.clock.schedule(CLOSE_WARNING_MS, () => {
-      const { names: work } = tasks;
+      const work = [...new Set([...tasks.names, ...this.#releaseWait.names])];
       if (work.length === 0) return;
       deps.observe({ type: 'close-waits', work, waitedMs: CLOSE_WARNING_MS });
     });
@@ -224,7 +243,10 @@ export class ClientCore {
     await Promise.all(components.map((component) => component.close()));
     stopWaiting();
     const recovered = locks.recovery.run().then(() => deaths.close());
-    await Promise.all([sessions.close(tasks.finished()), this.#clientSessions.close()]);
+    const finished = this.#releaseWait.isActive
+      ? this.#releaseWait.ended().then(() => tasks.finished())
+      : tasks.finished();
+    await Promise.all([sessions.close(finished), this.#clientSessions.close()]);
     const closed = recovered.then(() => {
       this.breaker.close();
       this.#onClosed();

@@ -82,7 +82,10 @@ export class Elections {
 
   async close(): Promise<void> {
     this.#closed = true;
-    await Promise.all([...this.#elections.values()].map(({ election }) => election.close()));
+    const waitsForResign = this.#context.deps.releaseWait?.isActive ?? false;
+    await Promise.all(
+      [...this.#elections.values()].map(({ election }) => election.closeWithClient(waitsForResign)),
+    );
   }
 
   #create(name: LeaseName, settings: ElectionSettings): Election {

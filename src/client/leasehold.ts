@@ -23,7 +23,13 @@ import { numberText, checkMethods } from '../util/arguments.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
 import { invalid } from '../util/errors.ts';
-import { ClientCore, type ClientSettings, type ServeOptions } from './client-core.ts';
+import {
+  ClientCore,
+  RELEASE_WAIT_MS,
+  type ClientSettings,
+  type CloseCause,
+  type ServeOptions,
+} from './client-core.ts';
 import { ShutdownProxy } from './shutdown-proxy.ts';
 import { CLIENT_METHODS, ownerOf, SERVER_METHODS } from './signatures.ts';
 
@@ -198,11 +204,15 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /** @internal Like {@link close}. After a signal, the application may not have stopped its work yet. */
-  closeBy(cause: 'call' | 'signal'): Promise<void> {
-    for (const listener of this.closeListeners) listener(cause);
-    if (cause === 'signal') this.skipRecovery();
-    if (!this.#core.isClosing) this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed));
-    return this.#core.close();
+  closeBy(cause: CloseCause): Promise<void> {
+    for (const listener of this.closeListeners) listener(cause === 'call' ? 'call' : 'signal');
+    if (cause !== 'call') this.skipRecovery();
+    if (!this.#core.isClosing) {
+      // A rejection must not end the process just when the client releases the remaining holds.
+      const maxDelayMs = cause === 'signal' ? RELEASE_WAIT_MS + 1_000 : undefined;
+      this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed), maxDelayMs);
+    }
+    return this.#core.close(cause);
   }
 
   /** @internal Explains a running wait for this lock, or a try that has just failed. Sends no request. */

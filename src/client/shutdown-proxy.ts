@@ -26,12 +26,14 @@ export class ShutdownProxy {
   readonly #wrappers = new WeakMap<object, object>();
   readonly #released = new AbortController();
   #closingSince: number | undefined;
+  #maxDelayMs = MAX_DELAY_MS;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  delayUntil(released: Promise<unknown>): void {
+  delayUntil(released: Promise<unknown>, maxDelayMs = MAX_DELAY_MS): void {
+    this.#maxDelayMs = maxDelayMs;
     this.#closingSince = this.#clock.now();
     void released.finally(() => this.#released.abort());
   }
@@ -76,10 +78,10 @@ export class ShutdownProxy {
   async #forward(result: Promise<unknown>, isInside: boolean, isEnd: boolean): Promise<unknown> {
     try {
       const value = await result;
-      if (isEnd && !isInside) await this.#untilSafeToExit(MAX_DELAY_MS);
+      if (isEnd && !isInside) await this.#untilSafeToExit(this.#maxDelayMs);
       return value;
     } catch (error) {
-      await this.#untilSafeToExit(isInside ? MAX_DELAY_INSIDE_WORK_MS : MAX_DELAY_MS);
+      await this.#untilSafeToExit(isInside ? MAX_DELAY_INSIDE_WORK_MS : this.#maxDelayMs);
       throw error;
     }
   }
@@ -92,10 +94,10 @@ export class ShutdownProxy {
     try {
       yield* observed;
     } catch (error) {
-      await this.#untilSafeToExit(isInside ? MAX_DELAY_INSIDE_WORK_MS : MAX_DELAY_MS);
+      await this.#untilSafeToExit(isInside ? MAX_DELAY_INSIDE_WORK_MS : this.#maxDelayMs);
       throw error;
     }
-    if (!isInside) await this.#untilSafeToExit(MAX_DELAY_MS);
+    if (!isInside) await this.#untilSafeToExit(this.#maxDelayMs);
   }
 
   /**

@@ -14,6 +14,12 @@ export interface Deps {
   readonly exitPolicy?: ExitPolicy | undefined;
   /** Whether to omit the event `work-stuck` for work that still has its hold. */
   readonly isStepDownWarningMuted?: () => boolean;
+  /** See `ReleaseWait`. */
+  readonly releaseWait?: {
+    readonly isActive: boolean;
+    ended(): Promise<void>;
+    until(what: string, released: Promise<void>): Promise<void>;
+  };
 }
 
 /** The parsed option `exitOnStuckWork`. */

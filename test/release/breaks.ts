@@ -33,6 +33,8 @@ export const BREAKS: readonly Break[] = [
   // Adapters
 
   // Holds, elections and shards
+  { step: 'A signal waits for `release()`.' },
+  { step: 'The `atMost` of a lock has a grace period.' },
 
   // Jobs
 

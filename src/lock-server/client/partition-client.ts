@@ -360,6 +360,10 @@ export class PartitionClient {
     // Close the held locks a second time. A running callback may have downgraded its lock in the meantime, and a
     // downgrade creates a new `Hold` object.
     await this.#closeHolds(reason);
+    // After a shutdown signal, the work of a lost lock from `acquire()` keeps its time to stop.
+    const { releaseWait } = this.service.context.deps;
+    if (releaseWait?.isActive)
+      await Promise.race([this.#gracePeriods.ended(), releaseWait.ended()]);
     // A lost lock is normally released after a delay (grace period). Skip the delay if no `run()` callback is using the
     // lock, because `close()` releases valid locks without a callback immediately too. Keep the delay if the lock is
     // held on behalf of another program, because that program may still be working.

@@ -198,8 +198,17 @@ export class Election {
 
   /** Ends the candidacy and the leadership. Later calls fail with `CLOSED`. */
   async close(): Promise<void> {
+    await this.closeWithClient(false);
+  }
+
+  /**
+   * @internal
+   * @param waitsForResign - whether a shutdown signal has closed the client; see `ReleaseWait`
+   */
+  async closeWithClient(waitsForResign: boolean): Promise<void> {
     this.#closing.abort(closed());
     await this.#term?.retire();
+    if (waitsForResign) await this.#term?.untilResigned();
     await Promise.all([this.#term?.resign(), ...this.#abortedCampaigns, this.#candidate.close()]);
   }
 

@@ -89,6 +89,7 @@ export class Term implements Leadership {
   readonly #wonLease: Lease;
   readonly #scope: WorkScope = new WorkScope(this);
   readonly #onEnd: () => void;
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #stopMonitor: StopMonitor | undefined;
   #request: ResignRequest | undefined;
   /** Whether this is the last term, because the process will not campaign again. */
@@ -218,6 +219,13 @@ export class Term implements Leadership {
       await this.#writeEndNotice();
   }
 
+  /** After a shutdown signal, waits for work whose end only the application can see. */
+  async untilResigned(): Promise<void> {
+    if (this.#scope.hasStarted || !this.valid) return;
+    const { releaseWait } = this.#candidate.context.deps;
+    await releaseWait?.until(`election ${this.name}`, this.#ended.promise);
+  }
+
   /**
    * Signals the work to stop because this process is unhealthy. If the work does not stop within `renewDeadline`, the
    * term is lost.
@@ -276,6 +284,7 @@ export class Term implements Leadership {
     this.#abortWork(code, message);
     this.#cancelGrace?.();
     this.lease.rejectPublications(this.#notPublished(code));
+    this.#ended.resolve();
     this.#onEnd();
   }
 

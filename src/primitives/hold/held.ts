@@ -3,6 +3,7 @@ import { linked } from '../../util/abort.ts';
 import { milliseconds, type Duration } from '../../util/duration.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { ownMembers } from '../../util/own-members.ts';
+import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
 import type { Attempt } from '../../session/session.ts';
 import { HoldWork } from './hold-work.ts';
 import type { ProcessHold } from './process-hold.ts';
@@ -35,7 +36,8 @@ export interface Held extends AsyncDisposable {
   /**
    * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST` if the lock was lost, `EXPIRED`
    * after `atMost`, `ABORTED` if the callback of `run` has thrown, or `CLOSED` if the client closes. After `CLOSED`,
-   * the lock stays held until the work inside `run` has ended.
+   * the lock stays held until the work inside `run` has ended. After a shutdown signal, a lock of `acquire` waits for
+   * {@link Held.release}: see `docs/reference/api.md`.
    */
   readonly signal: AbortSignal;
   /**
@@ -99,6 +101,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #expireInContext: (() => void) | undefined;
   #request: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
+  /** Set while the lock stays taken after its expiry, so that the callback can stop. */
+  #cancelGrace: (() => void) | undefined;
+  /** Created by {@link close}. Resolves when this hold ends, or its grace period does. */
+  #ended: PromiseWithResolvers<void> | undefined;
   #work: HoldWork = new HoldWork(this);
 
   constructor(entry: S, owner: HoldOwner<S>) {
@@ -228,8 +234,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
       this.#work.endNested();
       this.#work.scope.seal();
     }
-    this.#releasing ??= this.#owner.release(this);
-    return this.#releasing;
+    return this.#releaseEntry();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -275,12 +280,20 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   /** Aborts the signal to stop the work, and releases the hold when the work has ended. */
   async close(reason: LeaseholdError): Promise<void> {
+    if (this.#cancelGrace) {
+      await this.#nextEnd();
+      await this.#releasing;
+    }
     // Do nothing if this `Hold` has already ended. If a downgrade ended it, the new shared `Hold` gets its own
     // `close()` call.
     if (this.#state !== 'held') return;
     // Right after a grant, `run()` may start its callback during the first wait.
     do await this.#work.stop(reason);
     while (this.#work.isRunning);
+    const { releaseWait } = this.#entry.deps;
+    if (releaseWait?.isActive && !this.#work.isOver && this.#isStillHeld()) {
+      await releaseWait.until(`lock ${this.name}`, this.#nextEnd());
+    }
     await this.release();
   }
 
@@ -297,23 +310,52 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   lose(loss: LeaseholdError): void {
+    if (this.#cancelGrace) {
+      this.#work.stopMonitor?.onLost(this.#entry.takeoverAt);
+      this.#endGrace();
+    }
     if (this.#state !== 'held' && this.#state !== 'downgrading') return;
     this.#end('lost');
     this.#work.lose(loss, this.#entry.takeoverAt);
   }
 
-  /** Ends the hold because of `atMost`. The lock goes to the next waiter immediately, as if the work had ended. */
+  /** Ends the hold because of `atMost`. A running callback gets a grace period: `run()` releases when it has ended. */
   #expire(): void {
     if (this.#state !== 'held') return;
     this.#end('lost');
+    const graceMs = this.#work.isRunning ? GRACE_MS : 0;
+    // Start the grace period before any listener runs, because a listener may release the lock or close the client.
+    if (graceMs > 0)
+      this.#cancelGrace = this.#entry.clock.schedule(graceMs, () => void this.#releaseEntry());
     const loss = new LeaseholdError(
       'EXPIRED',
-      `lock ${this.name} has reached its maximum hold time (atMost), and others can get it; stop the work that it protects`,
+      `lock ${this.name} has reached its maximum hold time (atMost), and passes to the next holder; stop the work that it protects`,
     );
     const { observe, eventFields } = this.#entry;
     observe({ type: 'expired', ...eventFields, fence: this.fence, heldMs: this.#heldMs });
-    this.#work.lose(loss, this.#expiresAt);
+    this.#work.lose(loss, graceMs > 0 ? this.#now + graceMs : this.#expiresAt);
+    if (graceMs === 0) void this.#releaseEntry();
+  }
+
+  #releaseEntry(): Promise<void> {
+    this.#endGrace();
     this.#releasing ??= this.#owner.release(this);
+    return this.#releasing;
+  }
+
+  #endGrace(): void {
+    this.#cancelGrace?.();
+    this.#cancelGrace = undefined;
+    this.#notifyEnd();
+  }
+
+  #nextEnd(): Promise<void> {
+    return (this.#ended ??= Promise.withResolvers()).promise;
+  }
+
+  #notifyEnd(): void {
+    this.#ended?.resolve();
+    this.#ended = undefined;
   }
 
   #endedError(): LeaseholdError {
@@ -333,6 +375,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#expireInContext = undefined;
     this.#state = state;
     this.#request?.unlink();
+    this.#notifyEnd();
   }
 
   /** Rechecks the state, because reading `#entry.valid` may detect that the session is lost and end this hold. */

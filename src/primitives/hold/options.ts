@@ -30,9 +30,9 @@ export interface AcquireOptions {
    */
   readonly detectDeadlock?: DetectDeadlock;
   /**
-   * How long the lock may be held, such as `'10m'`. After that time, `signal` aborts with `EXPIRED`, and the lock goes
-   * to the next waiter, even if the work continues. By default there is no limit. {@link Held.extend} moves it. This
-   * option costs one PUT if the lock is held for over a second.
+   * How long the lock may be held, such as `'10m'`. After that time, `signal` aborts with `EXPIRED`. In `run`, the lock
+   * goes to the next waiter when the callback has ended, or after 5 s. After `acquire`, it does so at once. By default
+   * there is no limit. {@link Held.extend} moves it. This option costs one PUT if the lock is held for over a second.
    */
   readonly atMost?: Duration;
   /**

@@ -8,7 +8,7 @@ import {
   parseSchedule,
 } from '../../protocol/schedule.ts';
 import { MARGIN } from '../../protocol/validity.ts';
-import { GRACE_MS } from './live-run.ts';
+import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
 import { hasLeftRecord, readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
 import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';

@@ -2,14 +2,11 @@ import { addSharedListener, removeSharedListener } from '../../util/abort-listen
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
-import { StopMonitor } from '../../callbacks/stop-monitor.ts';
+import { GRACE_MS, StopMonitor } from '../../callbacks/stop-monitor.ts';
 import type { RunOutcome } from '../../protocol/schedule.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { StartedRun } from './begin.ts';
-
-/** The grace period after `atMost`, in which the work can still stop cleanly. */
-export const GRACE_MS = 5_000;
 
 /** Information about one run of a job. It is passed to the `work` callback. */
 export interface ScheduledRun {

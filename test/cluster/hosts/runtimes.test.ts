@@ -26,7 +26,8 @@ const UNSUPPORTED: Release[] = [
 const RUN = { bun: ['--no-install'], deno: ['run', '-A'] };
 
 const HOLD = `
-  await leasehold.lock('invoices').acquire();
+  const held = await leasehold.lock('invoices').acquire();
+  held.signal.addEventListener('abort', () => held.release());
   void leasehold.election('controller', ${JSON.stringify(LONG_TERM)}).run(async ({ signal }) => {
     console.log('holding in', process.pid);
     await new Promise((resolve) => signal.addEventListener('abort', resolve));

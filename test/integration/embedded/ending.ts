@@ -15,7 +15,8 @@ void waiting.lock('busy').run(() => undefined);
 void waiting.lockAll([`${identity}-free`, 'busy']).acquire();
 void waiting.latch('imported', { count: 1 }).wait();
 void waiting.election('busy-election').acquire();
-await waiting.lock(`${identity}-held`).acquire();
+const held = await waiting.lock(`${identity}-held`).acquire();
+held.signal.addEventListener('abort', () => void held.release());
 await working.lock(`${identity}-work`).run(async ({ signal }) => {
   process.stdout.write('works\n');
   await once(signal, 'abort');

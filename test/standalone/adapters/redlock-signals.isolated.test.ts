@@ -26,7 +26,8 @@ it.each<[string, (lock: Lock) => Promise<unknown>]>([
   const stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
   const onError = vi.fn();
   const lock = await new Redlock(leasehold).on('error', onError).acquire(['x', 'y'], 60_000);
-  await leasehold.lock('other').acquire();
+  const other = await leasehold.lock('other').acquire();
+  other.signal.addEventListener('abort', () => void other.release());
   process.emit('SIGTERM', 'SIGTERM');
   stopListening();
   await cluster.advance('30s');

@@ -264,7 +264,7 @@ it.each(['lock', 'election'] as const)(
 );
 
 it.each<[string, Run, number]>([
-  ['lock', (client, work) => client.lock('x').run(work, { atMost: '10s' }), 1_000],
+  ['lock', (client, work) => client.lock('x').run(work, { atMost: '10s' }), 4_000],
   ['job', (client, work) => client.job('x', { ...JOB, atMost: '10s' }).run(work), 4_000],
 ])('exits if the work of a %s ignores atMost', async (kind, run, waitedMs) => {
   const { cluster, first } = await working(run, hang, true);

@@ -6,7 +6,7 @@ import { locked } from '../support/world/locked.ts';
 import { World } from '../support/world/world.ts';
 
 describe('a lock acquired with the time limit atMost', () => {
-  it("expires on time and goes to the next process, even while the holder's work continues", async () => {
+  it("expires on time, and goes to the next process 5 s later, even while the holder's work continues", async () => {
     const { world, time, a, b } = new World();
     let held: Held | undefined;
     const working = rejection(
@@ -23,7 +23,9 @@ describe('a lock acquired with the time limit atMost', () => {
     await time.advance(4_500);
     expect(held).toMatchObject({ valid: true });
     expect(held?.validFor).toBeLessThan(600);
-    const next = await time.settled(waiting, 1_000);
+    await time.advance(1_000);
+    expect(held).toMatchObject({ valid: false });
+    const next = await time.settled(waiting, 5_000);
     expect(next.fence).toBeGreaterThan(held?.fence ?? 0n);
     expect(held).toMatchObject({ valid: false, validFor: 0 });
     expect(isLeaseholdError(held?.signal.reason, 'EXPIRED')).toBe(true);

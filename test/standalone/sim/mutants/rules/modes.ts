@@ -162,7 +162,7 @@ export const modes: Rules = {
     without:
       'The first rejected wait crashes a program without a `catch`, and its locks stay taken for a TTL.',
     file: 'src/client/leasehold.ts',
-    find: 'if (!this.#core.isClosing) this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed));',
+    find: 'this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed), maxDelayMs);',
     replace: '',
     shownBy: { scenario: 'rollouts', seeds: [1, 20] },
   },
@@ -191,13 +191,10 @@ export const modes: Rules = {
     shownBy: { scenario: 'limits', seeds: [1, 20] },
   },
   'expired-hold-is-kept': {
-    rule: 'and the client releases it, although its work may continue',
+    rule: 'The client releases it when the callback of `run` has ended, or after 5 s',
     without: 'Work that does not stop keeps the lock from all others.',
     file: 'src/primitives/hold/held.ts',
-    find: `
-      this.#work.lose(loss, this.#expiresAt);
-      this.#releasing ??= this.#owner.release(this);
-    `,
+    find: 'if (graceMs === 0) void this.#releaseEntry();',
     replace: `
       this.#work.lose(loss, this.#expiresAt);
       void this.#work.scope.ended().then(() => this.release());
