@@ -47,8 +47,9 @@ async function memory(testbed: Testbed): Promise<Figure[]> {
   ];
 }
 
+/** The names are long enough to serve as ids too. */
 function namesOf(kind: string, count: number): string[] {
-  return Array.from({ length: count }, (_, index) => `${kind}-${String(index)}`);
+  return Array.from({ length: count }, (_, index) => `${kind}-${String(index).padStart(12, '0')}`);
 }
 
 /** Calls `act` for every item, with limited concurrency. */

@@ -90,13 +90,10 @@ _leasehold_relay() {
 _leasehold_supervise() {
   echo "$BASHPID" >&"$lh_report"
   # The command gets the environment, so these variables have names of their own.
-  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0
+  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0 lh_lost=''
   while [[ $# -gt 1 && $1 == --?* ]]; do
     if [[ $1 == --wait ]]; then lh_wait=$2; fi
     if [[ $1 == --atMost ]]; then lh_at_most=$2; fi
-    if [[ $1 =~ ^--at(Most|Least)$ && $2 =~ ^[1-9][0-9]{0,2}$ ]]; then
-      _leasehold_warn "$1 $2 is read as milliseconds. For seconds, write $1 $2s."
-    fi
     lh_query+="&${1#--}=$(_leasehold_encode "$2")"
     shift 2
   done
@@ -111,7 +108,6 @@ _leasehold_supervise() {
   # The earliest time at which atMost can pass the lock on. An unusual form counts as 0.
   _leasehold_now
   lh_limit=${lh_at_most:+$lh_now}
-  if [[ $lh_at_most =~ ^[0-9]+$ ]]; then lh_at_most+=ms; fi
   if _leasehold_duration "$lh_at_most"; then lh_limit=$((lh_now + lh_duration)); fi
   lh_lock=${LEASEHOLD_URL:-http://127.0.0.1:7117}
   lh_lock=${lh_lock%/}/locks/$(_leasehold_encode "$1")
@@ -168,6 +164,12 @@ _leasehold_supervise() {
   fi
   if ((outcome && !was_renewing)); then
     echo "leasehold_run: the renewal process exited with code $outcome, so the command was ended" >&2
+    exit 79
+  fi
+  trap - EXIT
+  _leasehold_insist DELETE "$lh_lock/$lh_id" 300
+  if [[ -n $lh_lost ]]; then
+    _leasehold_warn 'the lock was lost before its release'
     exit 79
   fi
   exit "$code"
@@ -339,6 +341,7 @@ _leasehold_ask() {
     case ${key,,} in
       http/*) lh_status=${value%% *} ;;
       leasehold-fence:) lh_fence=$value ;;
+      leasehold-lost:) lh_lost=$value ;;
       leasehold-ttl:) if [[ $value =~ ^[1-9][0-9]* ]]; then ttl=${BASH_REMATCH[0]}; fi ;;
       leasehold-waited: | leasehold-held-for:)
         [[ $value =~ ^([0-9]+)\.?([0-9]*)$ ]]

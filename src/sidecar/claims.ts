@@ -1,6 +1,5 @@
 import { firstAbort, reasonOf } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../util/errors.ts';
-import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
 import { HttpError } from './http-error.ts';
 import type { Owner } from './processes.ts';
@@ -50,7 +49,6 @@ export interface ClaimCounts {
 export class Claims {
   readonly #timing: Timing;
   readonly #log: (message: string) => void;
-  readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Maps the id of each finished acquisition to the reason why it ended, oldest first. */
   readonly #finished = new Map<string, EndReason>();
@@ -70,7 +68,6 @@ export class Claims {
   constructor(timing: Timing, log: (message: string) => void) {
     this.#timing = timing;
     this.#log = log;
-    this.#warn = onceEach(log);
   }
 
   /**
@@ -114,15 +111,17 @@ export class Claims {
    * Ends the acquisition with this id, if there is one: releases the lock, or leaves the queue.
    *
    * @param failure - why the work did not finish
+   * @returns why the lock was lost, if that happened before its release
    */
-  async release(id: string, lock: string, failure?: Error): Promise<void> {
+  async release(id: string, lock: string, failure?: Error): Promise<LeaseholdError | undefined> {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
-    // Reject this id for a while, because a delayed POST could otherwise acquire the lock. Do this only for random ids.
-    // A script with a constant id may send a DELETE to clean up, and its next POST must succeed.
-    if (!this.#rejected.has(id) && !this.#endReasonOf(id) && looksRandom(id)) {
+    const end = this.#endReasonOf(id);
+    // Reject this id for a while, because a delayed POST could otherwise acquire the lock.
+    if (!this.#rejected.has(id) && !end) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
+    return end?.message === RELEASED.message ? undefined : end;
   }
 
   /** Counts the acquisitions that client programs hold or wait for. */
@@ -164,11 +163,6 @@ export class Claims {
       const message = `the sidecar already holds or awaits ${String(MAX_CLAIMS)} locks, which is its limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
-    if (!looksRandom(id)) {
-      this.#warn(
-        `warning: id ${id} does not look random. Two programs that send the same id both hold the lock: use a new random id for each request to acquire`,
-      );
-    }
     const claim = new Claim(spec, this.#timing, closing);
     claim.owner = owner;
     this.#claims.set(id, claim);
@@ -200,17 +194,6 @@ export class Claims {
     if (this.#finished.size > MAX_FINISHED_IDS)
       this.#finished.delete(this.#oldest.next().value ?? id);
   }
-}
-
-/**
- * Whether the id looks randomly generated, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Returns false for
- * words and small numbers, such as `nightly` or `worker-1`.
- */
-function looksRandom(id: string): boolean {
-  if (id.length >= 16 && /[a-z]/.test(id) && /[A-Z]/.test(id)) return true;
-  return id
-    .split(/[-_]/)
-    .some((part) => part.length >= 20 || (part.length >= 6 && /\d.*\d/.test(part)));
 }
 
 function inUse(id: string, { lock, mode }: Claim): HttpError {

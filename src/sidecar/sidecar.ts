@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import openapi from './openapi.json' with { type: 'json' };
-import { secondsHint, milliseconds, type Duration } from '../util/duration.ts';
+import { milliseconds, type Duration } from '../util/duration.ts';
 import { invalid } from '../util/errors.ts';
 import type { Leasehold, Status } from '../index.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
@@ -187,8 +187,9 @@ export class Sidecar implements Handler {
     if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
     const failure =
       outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
-    await this.#claims.release(id, subject, failure);
-    return { status: 200, json: { id, name }, text: '' };
+    const loss = await this.#claims.release(id, subject, failure);
+    const headers = loss ? { 'leasehold-lost': loss.code } : {};
+    return { status: 200, headers, json: { id, name }, text: '' };
   }
 
   async #requestRelease(
@@ -239,8 +240,7 @@ function statusResponse(status: Status): HttpResponse {
 function holdOf(hold: Duration): number {
   const holdMs = milliseconds(hold, 'hold');
   if (holdMs >= MIN_HOLD_MS) return holdMs;
-  const advice = secondsHint(hold) ?? 'give 1s or more';
-  throw invalid(`hold is ${String(hold)}: ${advice}`);
+  throw invalid(`hold is ${String(hold)}: give 1s or more`);
 }
 
 /** Converts milliseconds to seconds. Rounds down, so that a response never guarantees a lock for too long. */

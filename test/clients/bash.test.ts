@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { isAlive, Program } from '../../harness/process/program.ts';
+import { readPage } from '../../harness/docs/tables.ts';
+import { eventually, isAlive, Program } from '../../harness/process/program.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 
@@ -68,14 +69,31 @@ describe.concurrent('leasehold_run in bash', () => {
     expect((await finished).code).toBe(0);
   });
 
-  it('queues after a warning about a unit, even if stderr is a broken pipe', async () => {
-    const lock = cluster.node.lock('no-unit');
-    const held = await lock.acquire();
-    const { finished } = runWithBrokenStderr('--wait 5m --atMost 999 no-unit true');
-    const queued = untilWaitedFor(lock).then(() => 'queued');
-    expect(await Promise.race([queued, finished])).toBe('queued');
-    await held.release();
-    await finished;
+  it('runs nothing if a duration lacks its unit', async () => {
+    const { finished } = runInBash(sidecar.url, '--atMost', '3600', 'no-unit', 'echo', 'ran');
+    expect(await finished).toMatchObject({
+      code: 70,
+      output: '',
+      errors: expect.stringContaining('atMost is "3600": give a duration with a unit') as string,
+    });
+  });
+
+  it('exits with 79 if the command ends between a release by force and the next renewal', async () => {
+    using proxy = await FaultProxy.start(sidecar.url);
+    // No renewal tells the client of the loss, and the response to its first release is lost too.
+    const script = `source '${CLIENT}'
+      sleep() { if [[ \${FUNCNAME[1]} == _leasehold_renew ]]; then command sleep 600; else command sleep "$@"; fi; }
+      leasehold_run forced sh -c 'echo held; read _'`;
+    proxy.loseFirstResponses('DELETE');
+    const program = Program.spawn('bash', ['-euc', script], { LEASEHOLD_URL: proxy.url });
+    await program.printed(/held/);
+    cluster.deleteLease('forced');
+    const [claim = ''] = proxy.claimsOf('forced');
+    await eventually('the loss', async () => (await fetch(claim)).status === 410);
+    expect(await program.goOn()).toMatchObject({
+      code: 79,
+      errors: 'leasehold_run: the lock was lost before its release\n',
+    });
   });
 
   it('releases after a warning about leftover processes, even if stderr is a broken pipe', async () => {
@@ -159,3 +177,21 @@ it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
     await Promise.all(takeovers.map((takeOver) => takeOver()));
   },
 );
+
+it('a script with the curl lines of the guide or of --help stops if it does not get the lock', async () => {
+  const { output: help } = await Program.start(['sidecar', '--help'], {}).finished;
+  const guide = readPage('docs/guides/sidecar.md').replaceAll(/^\$ /gm, '');
+  for (const text of [help, guide]) {
+    const lines = text.match(/^ *(lock=|id=|curl --)(?!.*wait=0).*/gm) ?? [];
+    const script = `${lines.join('\n').replace('localhost:7117', sidecar.url)}\necho; echo done`;
+    const run = (source: string): Program['finished'] =>
+      Program.spawn('bash', ['-ec', source], { LEASEHOLD_URL: sidecar.url }).finished;
+    expect((await run(script)).output).toMatch(/"fence".*"fence".*\ndone\n$/s);
+    await using rival = await cluster.node.lock('invoices').acquire();
+    expect(await run(script.replace('?id=', '?wait=0&id='))).toMatchObject({
+      code: 22,
+      output: expect.stringMatching(/^\{"code":"TIMEOUT"[^{]*$/) as string,
+    });
+    expect(rival.valid).toBe(true);
+  }
+});

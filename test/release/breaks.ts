@@ -41,6 +41,9 @@ export const BREAKS: readonly Break[] = [
   // The crash delay
 
   // The sidecar, its clients and the fences
+  { step: 'Durations for the sidecar need a unit.' },
+  { step: 'Ids for the sidecar need 16 characters.' },
+  { step: '`leasehold_run` exits with 79 after every loss.' },
 
   // Kubeconfigs and command lines
   { step: 'A kubeconfig has at most 10 MiB.' },

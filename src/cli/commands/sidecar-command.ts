@@ -26,10 +26,12 @@ const MANUAL = `
 Holds locks on behalf of programs in any language. Run it in their Pod or on
 your machine. It serves an HTTP API on localhost only:
 
-  id=$RANDOM$RANDOM                                      # a new id each time
-  curl -X POST   "localhost:7117/locks/invoices?id=$id"  # waits for the lock
-  curl -X PUT    "localhost:7117/locks/invoices/$id"     # renews it
-  curl -X DELETE "localhost:7117/locks/invoices/$id"     # releases it
+  set -e  # a script must stop if it does not get the lock
+  lock=localhost:7117/locks/invoices
+  id=$(uuidgen 2>/dev/null || cat /proc/sys/kernel/random/uuid)  # new each time
+  curl --fail-with-body -X POST "$lock?id=$id"  # waits for the lock
+  curl --fail-with-body -X PUT "$lock/$id"      # renews it
+  curl --fail-with-body -X DELETE "$lock/$id"   # releases it
 
 Each response states how long the lock is held. A program that does not renew
 the lock in time loses it. Elections and scheduled jobs work the same way, at

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { connect as connectTo, type AddressInfo } from 'node:net';
@@ -9,6 +10,7 @@ import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { client, type Client } from '../../../harness/cluster/helpers.ts';
 import { processWarnings } from '../../standalone/support/diagnostics.ts';
+import { withLongId } from '../../standalone/support/world/sidecars.ts';
 
 const fixture = useSharedFixture();
 let sidecar: Sidecar;
@@ -40,7 +42,7 @@ interface Options {
 
 /** Sends an HTTP request to the sidecar. `what` is the method and the path, such as `POST /locks/x`. */
 async function send(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
-  const [method = '', path = ''] = what.split(' ');
+  const [method = '', path = ''] = withLongId(what).split(' ');
   const outgoing = request({ host: '127.0.0.1', port: to.port, method, path, headers });
   outgoing.end(body);
   const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
@@ -82,21 +84,22 @@ test('the sidecar sets the container annotation to `*`, so its own exit does not
 });
 
 test('an HTTP client of the sidecar and a Node client contend for the same lock', async () => {
-  const taken = await send('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
+  const [first, second] = [randomUUID(), randomUUID()];
+  const taken = await send(`POST /locks/shared%2Fa?id=${first}&metadata=%7B%22job%22%3A7%7D`);
   expect(taken).toMatchObject({
     status: 200,
-    json: { id: 'first', name: 'shared/a', releaseRequested: null },
-    headers: { 'leasehold-id': 'first', 'leasehold-fence': taken.json.fence },
+    json: { id: first, name: 'shared/a', releaseRequested: null },
+    headers: { 'leasehold-id': first, 'leasehold-fence': taken.json.fence },
   });
   const lock = node.leasehold.lock('shared/a');
   expect(await lock.tryAcquire()).toBeUndefined();
   const { json: status } = await send('GET /locks/shared%2Fa');
   expect(status).toMatchObject({ held: true, holders: [{ metadata: { job: 7 } }] });
   const next = lock.acquire();
-  const longPoll = send('GET /locks/shared%2Fa/first?wait=4m');
+  const longPoll = send(`GET /locks/shared%2Fa/${first}?wait=4m`);
   await lock.requestRelease({ reason: 'a deployment' });
   expect((await longPoll).json.releaseRequested).toMatch(/a deployment/);
-  expect(await send('DELETE /locks/shared%2Fa/first')).toMatchObject({ status: 200 });
+  expect(await send(`DELETE /locks/shared%2Fa/${first}`)).toMatchObject({ status: 200 });
   const held = await next;
   expect(held.fence).toBeGreaterThan(BigInt(taken.json.fence as string));
 
@@ -104,13 +107,13 @@ test('an HTTP client of the sidecar and a Node client contend for the same lock'
     status: 423,
     json: { code: 'TIMEOUT' },
   });
-  const body = JSON.stringify({ id: 'second', wait: '4m', hold: 60_000 });
+  const body = JSON.stringify({ id: second, wait: '4m', hold: '1m' });
   const again = send('POST /locks/shared%2Fa', { body, headers: { accept: 'text/plain' } });
   await eventually('its wait', async () => (await lock.status()).waiting === 1);
   await held.release();
   expect((await again).text).toMatch(/^[1-9]\d*\n$/);
-  expect(await send('PUT /locks/shared%2Fa/second')).toMatchObject({ status: 200 });
-  await send('DELETE /locks/shared%2Fa/second');
+  expect(await send(`PUT /locks/shared%2Fa/${second}`)).toMatchObject({ status: 200 });
+  await send(`DELETE /locks/shared%2Fa/${second}`);
 });
 
 test('an HTTP client that disconnects is removed from the queue', async () => {

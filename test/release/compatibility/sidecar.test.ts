@@ -69,7 +69,7 @@ async function exchange(version: Version, request: string, init?: RequestInit): 
 function script(locks: string): readonly (readonly [number, string, RequestInit?])[] {
   const lock = `${locks}/a%2Fb`;
   // Use different ids for each path prefix. The sidecar does not allow an id to be reused after its lock was released.
-  const id = (name: string): string => name + locks.replaceAll('/', '-');
+  const id = (name: string): string => (name + locks.replaceAll('/', '-')).padEnd(16, '_');
   const [one, two, reader, clerk] = [id('one'), id('two'), id('reader'), id('clerk')];
   const text = { headers: { Accept: 'text/plain' } };
   const json = {
@@ -155,10 +155,10 @@ it.for(BOTH_WAYS)(
     const words = ['-c', run, join(root, 'clients/bash/leasehold.sh')];
     const holder = Program.spawn('bash', words, { LEASEHOLD_URL: urls[sidecar] });
     const [, fence = ''] = await holder.printed(/^(\d+)\n/);
-    expect((await send(client, 'POST /locks/shared?id=early&wait=0')).status).toBe(423);
+    expect((await send(client, 'POST /locks/shared?wait=0')).status).toBe(423);
     expect(await holder.goOn()).toMatchObject({ code: 0 });
-    const next = await send(client, 'POST /locks/shared?id=next&wait=5m');
+    const next = await send(client, 'POST /locks/shared?wait=5m');
     expect(BigInt(next.headers.get('Leasehold-Fence') ?? 0)).toBeGreaterThan(BigInt(fence));
-    await send(client, 'DELETE /locks/shared/next');
+    await send(client, `DELETE /locks/shared/${String(next.headers.get('Leasehold-Id'))}`);
   },
 );

@@ -14,6 +14,7 @@ import { pause } from '../../../src/util/clock.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FORBIDDEN, on, outcomeOf, sleep } from '../support/world/helpers.ts';
 import { World } from '../support/world/world.ts';
+import { withLongId } from '../support/world/sidecars.ts';
 
 type Lockable = Pick<Lock, 'run' | 'acquire' | 'tryAcquire' | 'requestRelease'>;
 
@@ -84,7 +85,7 @@ describe('a caller that asks for a release gets the lock before the work that yi
     const sidecar = new Sidecar(client, () => undefined);
     const { signal: gone } = new AbortController();
     const send = async (method: string, url: string) =>
-      sidecar.handle(readRequest(method, url, ''), { arrivedAt: clock.now(), gone });
+      sidecar.handle(readRequest(method, withLongId(url), ''), { arrivedAt: clock.now(), gone });
     await time.settled(send('POST', '/locks/x?id=work'));
     const again = send('GET', '/locks/x/work?wait=10s')
       .then(() => send('DELETE', '/locks/x/work'))
@@ -94,7 +95,10 @@ describe('a caller that asks for a release gets the lock before the work that yi
       .then(() => pause(clock, 30))
       .then(() => send('POST', '/locks/x?id=urgent'));
     const { json } = await time.settled(Promise.race([again, urgent]));
-    expect(json).toMatchObject({ id: 'urgent', releaseRequested: null });
+    expect(json).toMatchObject({
+      id: expect.stringMatching(/^urgent/) as string,
+      releaseRequested: null,
+    });
   });
 });
 

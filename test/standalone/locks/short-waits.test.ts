@@ -71,24 +71,24 @@ describe('at the sidecar', () => {
     beforeEach(addLatency);
 
     test('succeeds if nobody holds, also right after a release', async () => {
-      expect(await a.request(`POST ${base}?id=a&wait=10`)).toMatchObject({ status: 200 });
-      expect(await b.request(`POST ${base}?wait=10`)).toMatchObject({ status: 423 });
+      expect(await a.request(`POST ${base}?id=a&wait=10ms`)).toMatchObject({ status: 200 });
+      expect(await b.request(`POST ${base}?wait=10ms`)).toMatchObject({ status: 423 });
       await a.request(`DELETE ${base}/a`);
-      expect(await a.request(`POST ${base}?wait=10`)).toMatchObject({ status: 200 });
+      expect(await a.request(`POST ${base}?wait=10ms`)).toMatchObject({ status: 200 });
     });
 
     test('gets past a dead holder when it is repeated', async () => {
       await crashAfter(`POST ${base}`);
-      expect(await b.request(`POST ${base}?wait=10`)).toMatchObject({ status: 423 });
+      expect(await b.request(`POST ${base}?wait=10ms`)).toMatchObject({ status: 423 });
       await cluster.advance('100s');
-      expect(await b.request(`POST ${base}?wait=10`)).toMatchObject({ status: 200 });
+      expect(await b.request(`POST ${base}?wait=10ms`)).toMatchObject({ status: 200 });
     });
   });
 
   test('a timeout names the holder, and gives no advice on units', async () => {
     await a.request('POST /locks/x');
     const context = { arrivedAt: b.now, gone: new AbortController().signal };
-    const waiting = b.sidecar.handle(readRequest('POST', '/locks/x?wait=100', ''), context);
+    const waiting = b.sidecar.handle(readRequest('POST', '/locks/x?wait=100ms', ''), context);
     const error = await cluster.settled(rejection(Promise.resolve(waiting)));
     expect(error).toEqual(failure('TIMEOUT', /within 100 ms: held by a-[^;]*$/));
   });

@@ -55,7 +55,9 @@ test.each(OPERATIONS)(
         const value: unknown = JSON.parse(json);
         const text = typeof value === 'string' ? value.toWellFormed() : json;
         const path = template.replaceAll(/\{(.*?)\}/g, (_, key) =>
-          location === 'path' && key === name ? encodeURIComponent(text) : `n${String(count)}`,
+          location === 'path' && key === name
+            ? encodeURIComponent(text)
+            : `n${String(count)}`.padEnd(16, 'n'),
         );
         const fields = Object.entries(requiredOf(id, name))
           .filter(([key]) => key !== name)

@@ -7,11 +7,15 @@ import { HttpServer, type Handler, type HttpLimits } from '../../../src/sidecar/
 import { PodGate } from '../../../src/sidecar/pod-gate.ts';
 import { ROUTES } from '../../../src/sidecar/request.ts';
 
+const ID = '9f86d081884c7d65';
+
 /** Every renewal and release of the OpenAPI document, and the probe. */
 const OF_HOLDERS = ROUTES.flatMap(({ template, operations }) =>
   ['put', 'delete']
     .filter((method) => method in operations)
-    .map((method) => `${method.toUpperCase()} ${template.replaceAll(/[{}]/g, '')}`),
+    .map(
+      (method) => `${method.toUpperCase()} ${template.replace('{id}', ID).replaceAll(/[{}]/g, '')}`,
+    ),
 ).concat('GET /healthz', 'GET /pods/own/healthz');
 
 interface Connection {
@@ -88,7 +92,7 @@ const closed = (...connections: Connection[]): boolean[] =>
 describe('at the limit on requests', () => {
   test('renewals, releases, probes and the queries of a leader are served', async () => {
     const { open, begin } = await serve({ maxRequests: 1 });
-    await begin('GET /locks/slow/a?wait=1m');
+    await begin(`GET /locks/slow/${ID}?wait=1m`);
     const { send } = await open();
     expect(OF_HOLDERS).toHaveLength(10);
     for (const request of [...OF_HOLDERS, 'GET /leader/led'])
@@ -99,7 +103,12 @@ describe('at the limit on requests', () => {
     const { open, begin, finish } = await serve({ maxRequests: 1 });
     const { status } = await begin('POST /locks/slow');
     const { send } = await open();
-    const limited = ['POST /locks/x', 'GET /locks/x/a?wait=1m', 'GET /locks/x', 'GET /leader/x'];
+    const limited = [
+      'POST /locks/x',
+      `GET /locks/x/${ID}?wait=1m`,
+      'GET /locks/x',
+      'GET /leader/x',
+    ];
     for (const request of limited) expect([request, await send(request)]).toEqual([request, 429]);
     finish();
     await status;
@@ -120,8 +129,8 @@ describe('beyond the limit on idle connections', () => {
   test.each([
     ['nothing', []],
     ['a bad request', ['GET /missing']],
-    ['a renewal after an acquisition', ['POST /locks/x', 'PUT /locks/x/a']],
-    ['a long poll after a renewal', ['PUT /locks/x/a', 'GET /locks/x/a?wait=1s']],
+    ['a renewal after an acquisition', ['POST /locks/x', `PUT /locks/x/${ID}`]],
+    ['a long poll after a renewal', [`PUT /locks/x/${ID}`, `GET /locks/x/${ID}?wait=1s`]],
   ])('a connection that has carried %s is closed', async (_, requests) => {
     const { open } = await serve({ maxIdle: 1 });
     const first = await open(...requests);

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { readRequest } from '../../../src/sidecar/request.ts';
 import { TestCluster } from '../../../src/testing/test-cluster.ts';
 import { SidecarPod } from '../support/world/sidecars.ts';
 
@@ -48,33 +49,29 @@ describe('a DELETE request to the sidecar', () => {
     expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 200 });
   });
 
-  test('does not cancel a later POST with the same id if the id does not look random', async () => {
-    await a.request('DELETE /locks/x/nightly');
-    expect(await a.request('POST /locks/x?id=nightly')).toMatchObject({ status: 200 });
-  });
-});
-
-describe('a request id', () => {
-  test.each(['nightly', 'a', '1', 'worker-1', 'nightly_report-2024', 'invoices2'])(
-    'is accepted with one warning if it does not look random: %s',
-    async (id) => {
-      const { fence } = await a.request(`POST /locks/x?id=${id}`);
-      expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200, fence });
-      expect(a.log).toEqual([expect.stringContaining(`id ${id} does not look random`)]);
+  test.each(['/locks/x', '/elections/x'])(
+    'at %s reports an expiry in a header, also if it is repeated after the takeover',
+    async (base) => {
+      await a.request(`POST ${base}?id=${ID}&hold=4s`);
+      await cluster.advance('4s');
+      expect(await headersOfRelease(base)).toEqual({ 'leasehold-lost': 'EXPIRED' });
+      await b.request(`POST ${base}`);
+      expect(await headersOfRelease(base)).toEqual({ 'leasehold-lost': 'EXPIRED' });
     },
   );
 
-  test.each([
-    ID,
-    '2750619482',
-    '3b241101-e2bb-4255-8caf-4136c566a962',
-    'QWKZRTBNMXCVLPDFGHJSAEIOUY',
-    'VkStG-XRz_jdHiB-myTxa',
-  ])('causes no warning if it looks random: %s', async (id) => {
-    expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200 });
-    expect(a.log).toEqual([]);
+  test('reports no loss for a held lock, also if it is repeated', async () => {
+    await a.request(`POST /locks/x?id=${ID}`);
+    expect(await headersOfRelease('/locks/x')).toEqual({});
+    expect(await headersOfRelease('/locks/x')).toEqual({});
   });
 });
+
+async function headersOfRelease(base: string): Promise<unknown> {
+  const context = { arrivedAt: a.now, gone: new AbortController().signal };
+  const response = a.sidecar.handle(readRequest('DELETE', `${base}/${ID}`, ''), context);
+  return (await cluster.settled(Promise.resolve(response))).headers;
+}
 
 describe('an application that stops renewing its lock at the sidecar', () => {
   test.each(['/locks/x', '/servers/orders/locks/x', '/elections/x'])(

@@ -70,7 +70,12 @@ describe('a request to the sidecar', () => {
 });
 
 describe('when two sidecars compete for one port, requests that do not name their Pod', () => {
-  const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
+  const REQUESTS = [
+    'GET /healthz',
+    'GET /leader/x',
+    'POST /locks/x',
+    'PUT /locks/x/9f86d081884c7d65',
+  ];
 
   it('cannot acquire locks for 6 minutes if the two sidecars use different namespaces', async () => {
     const { time, log, statuses, collide } = await serve(OWN);

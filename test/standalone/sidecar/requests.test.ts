@@ -14,6 +14,7 @@ interface Description {
   readonly paths: Record<string, Record<string, { readonly requestBody?: Body }>>;
 }
 
+const ID = '9f86d081884c7d65';
 const text = readFileSync('src/sidecar/openapi.json', 'utf8');
 
 describe("the sidecar's OpenAPI document", () => {
@@ -64,8 +65,8 @@ describe('a request to the sidecar', () => {
       '?id=a',
       'x'.repeat(1_024),
     ]) {
-      const url = `/locks/${encodeURIComponent(name)}/a`;
-      expect(valuesOf('DELETE', url)).toEqual({ name, id: 'a' });
+      const url = `/locks/${encodeURIComponent(name)}/${ID}`;
+      expect(valuesOf('DELETE', url)).toEqual({ name, id: ID });
     }
   });
 
@@ -73,10 +74,34 @@ describe('a request to the sidecar', () => {
     expect(valuesOf('POST', `/locks/x?wait=${wait}`)).toMatchObject({ wait });
   });
 
+  it('needs a unit for each duration except 0', () => {
+    const durations = ROUTES.flatMap(({ template, operations }) =>
+      Object.entries(operations).flatMap(([method, { parameters }]) =>
+        parameters
+          .filter(({ schema }) => schema.description.startsWith('a duration'))
+          .map(({ name }) => ({ method, path: template.replaceAll(/\{.*?\}/g, ID), name })),
+      ),
+    );
+    const names = new Set(durations.map(({ name }) => name));
+    expect(names).toEqual(new Set(['wait', 'hold', 'atMost', 'atLeast', 'lockDelay', 'every']));
+    for (const { method, path, name } of durations) {
+      const error = failure('INVALID_ARGUMENT', new RegExp(`^${name} is .* with a unit`));
+      const url = `${path}?${method === 'post' && name !== 'atMost' && path.startsWith('/jobs') ? 'atMost=1m' : ''}`;
+      expect(() => readRequest(method, `${url}&${name}=3600`, '')).toThrow(error);
+      for (const value of [3600, '3600', 0.5, '0.5']) {
+        expect(() => readRequest(method, url, JSON.stringify({ [name]: value }))).toThrow(error);
+      }
+    }
+    expect(valuesOf('POST', '/locks/x?wait=0', '{"atLeast":0}')).toMatchObject({
+      wait: 0,
+      atLeast: 0,
+    });
+  });
+
   it('accepts parameters in the query, in the body, or in both', () => {
-    const expected = { name: 'x', id: 'a', wait: 0, hold: '1m', metadata: { job: 7 }, permits: 4 };
+    const expected = { name: 'x', id: ID, wait: 0, hold: '1m', metadata: { job: 7 }, permits: 4 };
     const metadata = encodeURIComponent('{"job":7}');
-    const query = `id=a&wait=0&hold=1m&metadata=${metadata}&permits=4`;
+    const query = `id=${ID}&wait=0&hold=1m&metadata=${metadata}&permits=4`;
     const body = JSON.stringify({ ...expected, name: undefined });
     expect(valuesOf('POST', `/locks/x?${query}`)).toEqual(expected);
     expect(valuesOf('POST', '/locks/x', body)).toEqual(expected);
@@ -92,6 +117,8 @@ describe('a request to the sidecar', () => {
     ['POST', '/locks/x?mode=both', '', 'read or write'],
     ['POST', '/locks/x?permits=1.5', '', 'whole number'],
     ['POST', '/locks/x?id=a%20b', '', 'letters, digits'],
+    ['POST', '/locks/x?id=nightly', '', 'such as a UUID'],
+    ['POST', '/elections/x', `{"id":"${ID.slice(1)}"}`, '16 to 64'],
     ['POST', '/locks/x?hold=-1s', '', 'a duration'],
     ['POST', '/locks/x?metadata=job', '', 'JSON object'],
     ['POST', '/locks/', '', '1 to 1,024 characters'],

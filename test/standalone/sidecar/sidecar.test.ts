@@ -6,6 +6,7 @@ import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { TestCluster } from '../../../src/testing/test-cluster.ts';
 import type { TestProcess } from '../../../src/testing/test-process.ts';
 import { seeded } from '../../../harness/util/random.ts';
+import { withLongId } from '../support/world/sidecars.ts';
 
 interface SidecarResponse {
   readonly status: number;
@@ -56,7 +57,7 @@ async function responseOf(
   request: Parameters<Sidecar['handle']>[1],
 ): Promise<HttpResponse> {
   try {
-    return await asked.handle(readRequest(method, url, ''), request);
+    return await asked.handle(readRequest(method, withLongId(url), ''), request);
   } catch (error) {
     const { status, code } = toErrorResponse(error);
     return { status, json: { code }, text: '' };
@@ -178,8 +179,8 @@ describe('a lost connection between the application and the sidecar', () => {
 
 describe('a DELETE request that releases a lock through the sidecar', () => {
   test('is harmless when it arrives late or twice', async () => {
-    expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
-    await call('POST /locks/x?id=a');
+    expect(await call('DELETE /locks/x/unknown')).toMatchObject({ status: 200 });
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200 });
     expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
     // The id cannot be reused, because a delayed DELETE for that id would release the lock again.
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410 });

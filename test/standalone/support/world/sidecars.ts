@@ -14,6 +14,12 @@ export interface SidecarResponse {
   readonly releaseRequested?: string | null;
 }
 
+/** Pads the id of an acquisition to the length that the sidecar requires, so that tests can call it `a` or `b`. */
+export function withLongId(url: string): string {
+  const id = /(?<=[?&]id=|\/(?:locks|elections|jobs)\/[^/?]+\/)[\w-]+/;
+  return url.replace(id, (short) => short.padEnd(16, '_'));
+}
+
 /** A Pod with a sidecar, in virtual time. */
 export class SidecarPod {
   readonly process: TestProcess;
@@ -39,7 +45,7 @@ export class SidecarPod {
   ): Promise<SidecarResponse> {
     const [method = '', url = ''] = request.split(' ');
     try {
-      const call = readRequest(method, url, '');
+      const call = readRequest(method, withLongId(url), '');
       const { status, json } = await this.sidecar.handle(call, {
         arrivedAt: this.now,
         gone,
