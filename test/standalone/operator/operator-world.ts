@@ -8,6 +8,7 @@ import { DELETION_COST, LEADER_LABEL } from '../../../src/protocol/observed-pod.
 import { Manager, type ManagerOptions } from '../../../src/operator/manager.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
+import type { StoreState } from '../../../src/testing/api-server/object-store.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost, wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
@@ -48,13 +49,17 @@ export class OperatorWorld {
   readonly #admin: DirectRequests;
   #containers = 0;
 
-  /** @param seed - decides, among other things, when watches reconnect and so deliver an event late */
-  constructor(seed = 1) {
+  /**
+   * @param seed - decides, among other things, when watches reconnect and so deliver an event late
+   * @param state - the objects with which the API server starts
+   */
+  constructor(seed = 1, state?: StoreState) {
     this.nextRandom = seeded(seed);
     this.handler = new ApiHandler({
       clock: new VirtualHost(this.time),
       random: this.nextRandom,
       tokenKey: randomBytes(16).toString('hex'),
+      state,
     });
     const token = this.handler.tokens.ofUser('admin', ['system:masters']);
     this.#admin = new DirectRequests(this.handler, new VirtualHost(this.time), token);

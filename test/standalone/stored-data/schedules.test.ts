@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import type { JobOptions } from '../../../src/index.ts';
+import { RestoredWorld } from './fixture.ts';
+
+const DAILY = { every: '24h', atMost: '1h' } as const;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Starts a replica of a job. The result collects its ticks, in January 2026, as day and time. */
+function ticksOf(world: RestoredWorld, name: string, options: JobOptions): string[] {
+  const ticks: string[] = [];
+  void world.client.job(name, options).run(({ tick }) => {
+    ticks.push(tick.toISOString().slice(8, 16));
+  });
+  return ticks;
+}
+
+it.each(['daily', 'killed'])(
+  'the stored job %s runs its next tick, but not its last',
+  async (name) => {
+    const world = await RestoredWorld.open('schedules');
+    const ticks = ticksOf(world, name, DAILY);
+    await world.time.advance(DAY_MS);
+    expect(ticks).toEqual(['02T00:00']);
+  },
+);
+
+it('a stored cron expression with a range beyond its field keeps its ticks', async () => {
+  const world = await RestoredWorld.open('schedules');
+  const ticks = ticksOf(world, 'cron', { cron: '1-60/5 0 1 1 *', timeZone: 'UTC', atMost: '1h' });
+  await world.time.advance(600_000);
+  expect(ticks).toEqual(['01T00:21', '01T00:26']);
+});
+
+it('a stored run with retries is retried after the death of its process', async () => {
+  const world = await RestoredWorld.open('job-retries');
+  const ticks = ticksOf(world, 'retried', { ...DAILY, retries: 1 });
+  await world.time.advance(HOUR_MS);
+  expect(ticks).toEqual(['01T00:00']);
+});
+
+it('a stored pause holds until the job is resumed', async () => {
+  const world = await RestoredWorld.open('job-retries');
+  const ticks = ticksOf(world, 'paused', DAILY);
+  await world.time.advance(DAY_MS);
+  await world.settled(world.client.job('paused', DAILY).resume());
+  await world.time.advance(DAY_MS);
+  expect(ticks).toEqual(['03T00:00']);
+});
+
+it('a stored trigger causes one run', async () => {
+  const world = await RestoredWorld.open('job-retries');
+  const ticks = ticksOf(world, 'triggered', DAILY);
+  await world.time.advance(HOUR_MS);
+  expect(ticks).toEqual(['01T00:16']);
+});
+
+it('a stored schedule change makes a replica catch up on a tick that came after it', async () => {
+  const world = await RestoredWorld.open('schedule-change');
+  await world.time.advance(HOUR_MS);
+  const ticks = ticksOf(world, 'moved', {
+    cron: '10 * * * *',
+    timeZone: 'UTC',
+    atMost: '1h',
+    catchUp: 'last',
+  });
+  await world.time.advance(60_000);
+  expect(ticks).toEqual(['01T01:10']);
+});
