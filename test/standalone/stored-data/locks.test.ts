@@ -45,10 +45,11 @@ it('a resized semaphore keeps its stored limit', async () => {
 });
 
 it.each([
-  ['front-labels', 4],
-  ['arrival-marks', 10],
-])('a queue with %s passes on, and its Lease is deleted at the end', async (name, waiting) => {
+  ['front-labels', 'front.leasehold.dev/', 4],
+  ['arrival-marks', 'leasehold-arrival-', 10],
+])('a queue with %s passes on, and its Lease is deleted at the end', async (name, key, waiting) => {
   const world = await RestoredWorld.open(name);
+  expect(JSON.stringify(world.lease('busy'))).toContain(key);
   const lock = world.client.lock('busy');
   expect(await world.settled(lock.status())).toMatchObject({ holding: 1, waiting });
   const [fence, seconds] = await world.timed(lock.run((held) => held.fence));
@@ -88,7 +89,7 @@ it('a stored atLeast keeps its lock from the sidecar until it has passed', async
   const acquire = () => {
     const request = readRequest('POST', '/locks/report?wait=0&atLeast=0', '');
     const context = { arrivedAt: world.time.now, gone: new AbortController().signal };
-    return world.settled(sidecar.handle(request, context));
+    return world.settled(Promise.resolve(sidecar.handle(request, context)));
   };
   await world.time.advance(290_000);
   await expect(acquire()).rejects.toThrow('still reserved');
