@@ -31,6 +31,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'The SBOM has one name.' },
 
   // Adapters
+  { step: "A redlock outlasts its holder's session." },
 
   // Holds, elections and shards
   { step: 'A signal waits for `release()`.' },

@@ -6,6 +6,8 @@ import type { Ended } from '../../callbacks/work-result.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import { outsideOfHolds } from '../../primitives/hold/run-inside.ts';
+import { MAX_LOCK_DELAY } from '../../protocol/entry.ts';
+import { MARGIN } from '../../protocol/validity.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
 import { HeldResources, resourcesByLock, Lock } from './lock.ts';
 import { maxWaitMs, mergeSettings, type Settings } from './settings.ts';
@@ -75,14 +77,16 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Locks all of the resources. The lock is released after `duration` milliseconds, unless it is extended.
+   * Locks all of the resources. The lock is released after `duration` milliseconds, unless it is extended. Nobody else
+   * gets it earlier, even if this process is cut off from the API server.
    *
    * @throws ExecutionError if the retry time from {@link Settings} runs out; LeaseholdError `INVALID_ARGUMENT` if
    *   `resources` is empty
    */
   async acquire(resources: string[], duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
-    const locks = this.#client.lockAll(resources);
+    const lockDelay = lockDelayFor(duration, this.#client.ttlMs);
+    const locks = this.#client.lockAll(resources, { lockDelay });
     let held: HeldAll;
     try {
       held = await this.#acquireAll(locks, settings);
@@ -249,6 +253,15 @@ function checkDuration(duration: number): void {
     throw new TypeError('Duration must be an integer value in milliseconds.');
   }
   if (duration <= 0) throw new RangeError(`Duration must be positive: it is ${String(duration)}`);
+}
+
+/**
+ * A lock of `acquire()` has no signal, so its holder relies on the duration even after its session is lost. The
+ * lock-delay covers what the margin between a valid session and its takeover does not.
+ */
+function lockDelayFor(duration: number, ttlMs: number): number {
+  const seconds = Math.ceil((duration - ttlMs * MARGIN) / 1_000);
+  return Math.min(Math.max(0, seconds), MAX_LOCK_DELAY) * 1_000;
 }
 
 /** Whether a wait timed out because another process held the lock, rather than because of API server errors. */

@@ -39,6 +39,8 @@ function program(name: string, settings?: Settings): Program {
   return { process, redlock, errors };
 }
 
+const now = (): number => b.process.leasehold.clock.now();
+
 async function isFree({ redlock }: Program, resource: string): Promise<boolean> {
   const lock = await redlock.acquire([resource], 1_000, ONCE).catch(() => undefined);
   await lock?.release();
@@ -76,24 +78,58 @@ describe('a lock from acquire()', () => {
     expect(await rejection(lock.release())).toBeInstanceOf(ExecutionError);
   });
 
-  it('is freed one TTL after its process dies, regardless of its duration', async () => {
-    await a.redlock.acquire(['x'], Number.MAX_SAFE_INTEGER);
+  it.each([
+    [3_000, 15_000],
+    [60_000, 72_000],
+    [Number.MAX_SAFE_INTEGER, 3_615_000],
+  ])('of %i ms is free %i ms after its process dies', async (duration, expected) => {
+    await a.redlock.acquire(['x'], duration);
     a.process.crash();
+    const since = now();
     // Each `acquire()` gives up before a TTL has passed. The waiting time adds up across calls, so a later call detects
     // that the holder is dead.
     let lock: Lock | undefined;
-    let waited = 0;
-    for (; !lock; waited += 1) {
+    while (!lock) {
       lock = await cluster.settled(b.redlock.acquire(['x'], 1_000).catch(() => undefined));
     }
-    expect(waited).toBeGreaterThan(4);
-    expect(waited).toBeLessThan(8);
+    expect(now() - since).toBeGreaterThanOrEqual(expected);
+    expect(now() - since).toBeLessThan(expected + 9_000);
+  });
+
+  it.each([
+    ['another process', '200ms'],
+    ['another process', '20s'],
+    ['another process', '5m'],
+    ['its own process', '200ms'],
+    ['its own process', '20s'],
+  ] as const)(
+    'excludes %s for its duration, if an outage ends %s after the last extension',
+    async (rival, outage) => {
+      const lock = await a.redlock.acquire(['x'], 60_000);
+      const takenAt = (rival === 'another process' ? b : a).redlock
+        .using(['x'], 1_000, { retryCount: -1 }, () => Promise.resolve(now()));
+      await cluster.advance('1s');
+      a.process.disconnect();
+      // The worst moment: the session is valid for only 100 ms more.
+      await cluster.advance('10900ms');
+      await lock.extend(60_000);
+      const extendedAt = now();
+      await cluster.advance(outage);
+      a.process.reconnect();
+      expect((await cluster.settled(takenAt)) - extendedAt).toBeGreaterThanOrEqual(60_000);
+    },
+  );
+
+  it('passes on at once at its release', async () => {
+    const lock = await a.redlock.acquire(['x'], 600_000);
+    await lock.release();
+    expect(await isFree(b, 'x')).toBe(true);
   });
 
   it.each(['disconnect', 'pause'] as const)(
     'expires before another process can acquire it, given the holder fault "%s"',
     async (fault) => {
-      const lock = await a.redlock.acquire(['x'], 600_000);
+      const lock = await a.redlock.acquire(['x'], 300_000);
       await cluster.advance('60s');
       const { clock } = b.process.leasehold;
       const promised = lock.expiration;
