@@ -1,7 +1,6 @@
 import type { Readable } from 'node:stream';
 import { builtins } from '../util/builtins.ts';
 import { invalid, unlessThrown } from '../util/errors.ts';
-import { warnOnce } from '../util/warn-once.ts';
 
 /** Identifies the class `Observable` of RxJS without importing it. */
 const OBSERVABLE_METHODS = ['subscribe', 'pipe', 'forEach', '_subscribe'];
@@ -41,26 +40,19 @@ type LazyMarker<T> = 0 extends 1 & T
 // function, where `T` is not known yet.
 export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
-/** `caller`: the result goes to the application, which may subscribe to an Observable. `nobody`: it is dropped or stored. */
-export type Recipient = 'caller' | 'nobody';
-
 /**
  * Runs a callback, and throws if the callback returns a lazy result such as a generator. The lock is released when the
  * callback resolves, so the caller would read a lazy result without the lock.
  *
  * @returns the result of `work`
  * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if `work` returns a generator or a stream, which is
- *   then closed, or a cold Observable to which nobody subscribes
+ *   then closed, or a cold Observable
  */
-export async function resultOf<T>(work: () => T | Promise<T>, recipient: Recipient): Promise<T> {
+export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   const result = await work();
   if (typeof result !== 'object' || result === null) return result;
-  if (unlessThrown(() => isColdObservable(result))) {
-    if (recipient === 'nobody') throw invalid(OBSERVABLE_PROBLEM);
-    // The work may be complete, because `of(value)` cannot be told from `defer(work)`.
-    warnOnce(OBSERVABLE_PROBLEM);
-    return result;
-  }
+  // This also rejects `of(value)`, which cannot be told from `defer(work)`.
+  if (unlessThrown(() => isColdObservable(result))) throw invalid(OBSERVABLE_PROBLEM);
   const unread = describeLazy(result);
   if (unread === undefined) return result;
   void close(result as LazyResult);

@@ -4,7 +4,7 @@ import { reasonOf } from '../util/abort.ts';
 import { LeaseholdError, textOf } from '../util/errors.ts';
 import { SignalFollower } from './signal-follower.ts';
 import { warnOnce } from '../util/warn-once.ts';
-import { resultOf, type Recipient } from './work-result.ts';
+import { resultOf } from './work-result.ts';
 
 /** A lock, term, job run or shard. Reading `valid` checks the clock, and may abort the scope. */
 interface Protection {
@@ -49,11 +49,7 @@ export class WorkScope {
   }
 
   /** Runs one callback in several scopes, one for each of its holds. */
-  static async runAll<T>(
-    scopes: readonly WorkScope[],
-    work: () => T | Promise<T>,
-    recipient: Recipient,
-  ): Promise<T> {
+  static async runAll<T>(scopes: readonly WorkScope[], work: () => T | Promise<T>): Promise<T> {
     const context = new AsyncResource('leasehold');
     for (const scope of scopes) {
       scope.#state = 'running';
@@ -61,7 +57,7 @@ export class WorkScope {
       scope.#retainInputs();
     }
     try {
-      const result = await resultOf(work, recipient);
+      const result = await resultOf(work);
       for (const scope of scopes) scope.#state = 'returned';
       return result;
     } catch (error) {
@@ -82,8 +78,8 @@ export class WorkScope {
     }
   }
 
-  run<T>(work: () => T | Promise<T>, recipient: Recipient = 'nobody'): Promise<T> {
-    return WorkScope.runAll([this], work, recipient);
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    return WorkScope.runAll([this], work);
   }
 
   get signal(): AbortSignal {

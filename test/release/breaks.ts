@@ -32,6 +32,8 @@ export const BREAKS: readonly Break[] = [
 
   // Adapters
   { step: "A redlock outlasts its holder's session." },
+  { step: 'A callback cannot return a cold Observable.' },
+  { step: 'NestJS rejects work that would be lost or doubled.' },
 
   // Holds, elections and shards
   { step: 'A signal waits for `release()`.' },

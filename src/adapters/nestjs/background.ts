@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks';
 import { Logger, type OnApplicationShutdown } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import {
@@ -8,6 +8,7 @@ import {
   type ScheduledRun,
 } from '../../index.ts';
 import { linked, unlessAborted } from '../../util/abort.ts';
+import { invalid } from '../../util/errors.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import { enclosingCalls, runWithHold, scopedHold } from './current-hold.ts';
 import {
@@ -52,9 +53,7 @@ export class Background implements OnApplicationShutdown {
   readonly #running = new Map<string, Promise<void>>();
   readonly #terms = new Map<string, Term>();
   readonly #runners: LeaderRunner[] = [];
-  readonly #warnedJobs = new Set<string>();
   #hasStarted = false;
-  #hasWarnedBeforeStart = false;
   #nextTerm: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(
@@ -68,17 +67,19 @@ export class Background implements OnApplicationShutdown {
     this.#stopTimeoutMs = stopTimeoutMs;
   }
 
-  /** @throws LeaseholdError `INVALID_ARGUMENT` if a decorator has invalid options */
+  /** @throws LeaseholdError `INVALID_ARGUMENT` if a decorator has invalid options, or a leader's work would run twice */
   start(): void {
     if (!this.#isOn) return;
     this.#hasStarted = true;
     const declarations = new Declarations(this.#modules);
-    this.#startAll(declarations.all());
-    for (const name of declarations.duplicateLeaders()) {
-      this.#logger.warn(
-        `several modules provide ${name}, so the leader runs its @WhileLeading methods once for each instance: provide it in one module, and export it from there. If you intend several instances, give each its own token`,
+    const all = declarations.all();
+    const duplicates = [...declarations.duplicateLeaders()].join(', ');
+    if (duplicates !== '') {
+      throw invalid(
+        `several modules provide ${duplicates}, so the leader would run its @WhileLeading methods once for each instance: provide it in one module, and export it from there. If you intend several instances, give each its own token`,
       );
     }
+    this.#startAll(all);
     // Nest has no hook for lazily loaded modules, so check each new instance for jobs and elections to start.
     observeInstances(this.#modules, (instance) => {
       try {
@@ -120,10 +121,7 @@ export class Background implements OnApplicationShutdown {
     if (!term) {
       // The end of a term stops a job, and also skips this part of its work.
       for (const { run } of enclosingCalls()) run?.markInterruptible();
-      this.#warnIfInJob(election);
-      this.#warnIfBeforeStart(election, method);
-      for (const runner of this.#runners)
-        if (runner.election === election) runner.warnIfCallerOf(method);
+      this.#checkSkip(election, method);
       return;
     }
     const { leadership } = term;
@@ -145,22 +143,23 @@ export class Background implements OnApplicationShutdown {
     return term && isLeading(term.leadership) ? term : undefined;
   }
 
-  #warnIfBeforeStart(election: string, method: string): void {
-    if (!this.#isOn || this.#hasStarted || this.#hasWarnedBeforeStart) return;
-    this.#hasWarnedBeforeStart = true;
-    this.#logger.warn(
-      `the call of ${method} was skipped, because elections start only after all providers: to run it whenever this process becomes the leader, replace @LeaderOnly by @WhileLeading('${election}'), and remove the call`,
-    );
-  }
-
-  /** Only warns, because the skipped call may be an optional part of the job. */
-  #warnIfInJob(election: string): void {
+  /** Throws if the work of a skipped `@LeaderOnly` call would be lost, because no leader makes that call instead. */
+  #checkSkip(election: string, method: string): void {
     const run = enclosingCalls().find(({ hold }) => 'tick' in hold)?.hold;
-    if (!run || run.signal.aborted || this.#warnedJobs.has(run.name)) return;
-    this.#warnedJobs.add(run.name);
-    this.#logger.warn(
-      `job ${run.name} has called a @LeaderOnly method, which did nothing because this process is not the leader: add @LeaderOnly('${election}') to the @Scheduled method, so that the leader runs each tick`,
-    );
+    if (run && !run.signal.aborted) {
+      throw invalid(
+        `job ${run.name} cannot call ${method}, because this process is not the leader: add @LeaderOnly('${election}') to the @Scheduled method, so that the leader runs each tick`,
+      );
+    }
+    // A timer may fire during a slow start or a handover, and its next call finds a leader.
+    if (isCalledByTimer()) return;
+    if (this.#isOn && !this.#hasStarted) {
+      throw invalid(
+        `${method} cannot run yet, because elections start only after all providers: to run it whenever this process becomes the leader, replace @LeaderOnly by @WhileLeading('${election}'), and remove the call`,
+      );
+    }
+    for (const runner of this.#runners)
+      if (runner.election === election) runner.rejectIfCallerOf(method);
   }
 
   #startAll(declarations: readonly BackgroundTask[]): void {
@@ -263,6 +262,10 @@ type Task = (signal: AbortSignal) => Promise<void>;
 function startInTerm(runner: LeaderRunner, { leadership, calls, inContext }: Term): void {
   // Start in a microtask, because Nest is still injecting the properties of a lazily loaded provider.
   calls.add(inContext(() => Promise.resolve().then(() => runner.run(leadership))));
+}
+
+function isCalledByTimer(): boolean {
+  return 'hasRef' in executionAsyncResource();
 }
 
 /** Resolves when the signal aborts, or after `timeoutMs`. */

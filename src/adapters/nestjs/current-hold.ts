@@ -1,7 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LeaseholdError } from '../../index.ts';
 import type { LiveRun } from '../../primitives/schedule/live-run.ts';
-import type { Recipient } from '../../callbacks/work-result.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 
 /** The lock, leadership or job run that protects the current call of a decorated method. */
@@ -50,7 +49,6 @@ export async function runWithHold<T>(
   given: Hold,
   outer: readonly DecoratedCall[],
   work: () => T | Promise<T>,
-  recipient: Recipient = 'nobody',
 ): Promise<T> {
   const run = isLiveRun(given) ? given : undefined;
   const hold = run?.untracked ?? given;
@@ -62,9 +60,7 @@ export async function runWithHold<T>(
   const scope = new WorkScope(hold, [hold, ...outer.map((one) => one.hold)]);
   const call: DecoratedCall = { hold, run, scope, hasSucceeded: false };
   const combined = outer.length === 0 ? given : scopedHold(given, scope, outer);
-  const result = await current.run({ calls: [...outer, call], combined }, () =>
-    scope.run(work, recipient),
-  );
+  const result = await current.run({ calls: [...outer, call], combined }, () => scope.run(work));
   call.hasSucceeded = hold.valid;
   return result;
 }

@@ -50,7 +50,7 @@ export function Locked<Args extends readonly unknown[] = []>(
     wrapMethod(target, key, descriptor, ({ leasehold }, args, call) => {
       const lock = leasehold.lock(nameOf(args), lockDelay === undefined ? {} : { lockDelay });
       const outer = enclosingCalls();
-      return lock.run((held) => runWithHold(held, outer, call, 'caller'), options);
+      return lock.run((held) => runWithHold(held, outer, call), options);
     });
   };
 }
@@ -61,6 +61,9 @@ export function Locked<Args extends readonly unknown[] = []>(
  * Each process is a candidate while its application runs. When the leadership ends, the signal of {@link currentHold}
  * aborts. Another process becomes the leader only after the running calls have finished, unless the leadership was
  * lost.
+ *
+ * A call rejects with `INVALID_ARGUMENT` if no process would do its work: before the application has started, in a job
+ * that a follower runs, and in a {@link WhileLeading} method whose term is being handed over.
  *
  * @param options - see {@link Leasehold.election}; set them on only one method per election
  */

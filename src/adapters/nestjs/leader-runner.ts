@@ -2,7 +2,7 @@ import type { Logger } from '@nestjs/common';
 import type { Leadership } from '../../index.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 import { pause, type Clock } from '../../util/clock.ts';
-import { unlessThrown } from '../../util/errors.ts';
+import { invalid, unlessThrown } from '../../util/errors.ts';
 import { isAbort } from '../../callbacks/stop-monitor.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import { enclosingCalls, runWithHold, scopedHold, type Hold } from './current-hold.ts';
@@ -25,7 +25,6 @@ export class LeaderRunner {
   /** Identifies the calls of this method among the enclosing calls. */
   readonly #holds = new WeakSet<Hold>();
   #hasWarnedOfReturn = false;
-  #hasWarnedOfSkip = false;
 
   constructor(method: LeaderMethod, clock: Clock, logger: Logger) {
     const { name, instance, key } = method;
@@ -59,13 +58,11 @@ export class LeaderRunner {
     }
   }
 
-  /** Warns if this method made the skipped `@LeaderOnly` call during a handover. After a loss, the skip is intended. */
-  warnIfCallerOf(skipped: string): void {
-    if (this.#hasWarnedOfSkip) return;
+  /** Throws if this method made the skipped `@LeaderOnly` call during a handover. After a loss, the skip is intended. */
+  rejectIfCallerOf(skipped: string): void {
     if (!enclosingCalls().some(({ hold }) => this.#holds.has(hold) && hold.valid)) return;
-    this.#hasWarnedOfSkip = true;
-    this.#logger.warn(
-      `the call of ${skipped} inside ${this.#label} was skipped, because @LeaderOnly starts no call while the term is ending: call a method without that decorator, which checks leadership.valid and writes with leadership.fence; see docs/guides/nestjs.md`,
+    throw invalid(
+      `${skipped} cannot run inside ${this.#label}, because @LeaderOnly starts no call while the term is ending: call a method without that decorator, which checks leadership.valid and writes with leadership.fence; see docs/guides/nestjs.md`,
     );
   }
 

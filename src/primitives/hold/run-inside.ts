@@ -52,7 +52,7 @@ export async function runInside<T>(
   const all = [...enclosingHolds(), ...own];
   try {
     // The scopes capture this context for abort listeners, whose calls are then nested too.
-    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work, 'caller'));
+    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work));
     for (const { held } of own) {
       const loss = lossOf(held);
       if (loss) throw loss;

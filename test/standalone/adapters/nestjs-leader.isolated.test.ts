@@ -257,14 +257,35 @@ describe('a skipped call of a @LeaderOnly method', () => {
     }
   }
 
-  it('causes one warning before the start', async () => {
-    await start('a', [Eager]);
-    expect(warnings).toEqual([
-      expect.stringMatching(/Importer.run was skipped.*@WhileLeading\('e'\)/),
-    ]);
+  it('fails the start if a lifecycle hook makes it', async () => {
+    await expect(start('a', [Eager])).rejects.toEqual(
+      failure('INVALID_ARGUMENT', /Importer.run cannot run yet.*@WhileLeading\('e'\)/),
+    );
   });
 
-  it('causes no warning with background: false, or in a follower', async () => {
+  it('fails the start if a hook makes it after it has waited for a timer', async () => {
+    @Injectable()
+    class Late extends Importer {
+      async onModuleInit(): Promise<void> {
+        await new Promise((resolve) => setTimeout(resolve, 0));
+        await this.run();
+      }
+    }
+    await expect(start('a', [Late])).rejects.toThrow('cannot run yet');
+  });
+
+  it('resolves if a timer makes it during a slow start', async () => {
+    @Injectable()
+    class Polling extends Importer {
+      async onModuleInit(): Promise<void> {
+        await new Promise((resolve) => setTimeout(() => resolve(this.run()), 0));
+      }
+    }
+    await start('a', [Polling]);
+    expect([cluster.leader('e'), warnings]).toEqual(['a', []]);
+  });
+
+  it('resolves with background: false, or in a follower', async () => {
     await start('a', [Eager], { background: false });
     await start('b', [Importer]);
     await (await start('c', [Importer])).app.get(Importer).run();
@@ -296,29 +317,27 @@ describe('a @LeaderOnly call at the end of a term', () => {
     }
   }
 
-  it('is skipped inside @WhileLeading, and warns once', async () => {
+  it('rejects inside @WhileLeading', async () => {
     const { app, election } = await start('a', [Buffered]);
     await cluster.settled(election.resign());
     await cluster.advance('1m');
     await cluster.settled(app.close());
     expect(app.get(Buffered).flushes).toBe(0);
-    expect(warnings).toEqual([
-      expect.stringContaining(
-        "Buffered.flush inside @WhileLeading('e') of Buffered.consume was skipped",
-      ),
-    ]);
+    expect(errors).toContainEqual(
+      expect.stringContaining("Buffered.flush cannot run inside @WhileLeading('e')"),
+    );
   });
 
-  it('does not warn after a loss', async () => {
+  it('is skipped after a loss', async () => {
     const { app, process } = await start('a', [Buffered]);
     const flush = vi.spyOn(app.get(Buffered), 'flush');
     process.disconnect();
     await cluster.advance('1m');
-    expect(flush).toHaveBeenCalledOnce();
-    expect(warnings).toEqual([]);
+    expect(flush).toHaveResolvedTimes(1);
+    expect(errors).toEqual([]);
   });
 
-  it('does not warn outside of the method, or for another election', async () => {
+  it('is skipped outside of the method, or for another election', async () => {
     await cluster.settled(cluster.process('b').leasehold.election('other').acquire());
     const { app, election } = await start('a', [Buffered]);
     const buffered = app.get(Buffered);
@@ -326,7 +345,7 @@ describe('a @LeaderOnly call at the end of a term', () => {
     void election.resign();
     await cluster.advance('1s');
     await buffered.flush();
-    expect([cluster.leader('e'), buffered.flushes, warnings]).toEqual(['a', 0, []]);
+    expect([cluster.leader('e'), buffered.flushes, errors]).toEqual(['a', 0, []]);
   });
 });
 
@@ -343,20 +362,22 @@ describe('a @WhileLeading provider in several modules', () => {
     await cluster.advance('1s');
   }
 
-  it('runs in each instance, and warns once', async () => {
+  it('fails the start, before any instance leads', async () => {
     const { Consumer, signals } = leader();
-    await startModules([Consumer, Consumer, Consumer]);
-    expect(signals).toHaveLength(3);
-    expect(warnings).toEqual([expect.stringContaining('several modules provide Consumer')]);
+    await expect(startModules([Consumer, Consumer, Consumer])).rejects.toEqual(
+      failure('INVALID_ARGUMENT', 'several modules provide Consumer'),
+    );
+    await cluster.advance('1s');
+    expect([signals, cluster.leader('e')]).toEqual([[], undefined]);
   });
 
-  it('runs once without a warning if one module exports it', async () => {
+  it('runs once if one module exports it', async () => {
     const { Consumer, signals } = leader();
     await startModules([Consumer, { provide: 'alias', useExisting: Consumer }]);
     expect([signals.length, warnings]).toEqual([1, []]);
   });
 
-  it('does not warn of different tokens, or of different classes under one token', async () => {
+  it('runs for different tokens, and for different classes under one token', async () => {
     const { Consumer, signals } = leader();
     await startModules([
       { provide: 'east', useClass: Consumer },

@@ -130,8 +130,7 @@ it('a @LeaderOnly call that throws aborts its own work, but not the term or othe
   expect(cluster.leader('leader')).toBe('a');
 });
 
-it('a cold Observable is returned by @Locked, and rejected by @LeaderOnly', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+it('a cold Observable is rejected by @Locked and @LeaderOnly', async () => {
   const result = of(1);
   class Streams {
     @Locked('inner')
@@ -146,8 +145,7 @@ it('a cold Observable is returned by @Locked, and rejected by @LeaderOnly', asyn
     }
   }
   const { service } = await start('a', Streams);
-  expect(await service.locked()).toBe(result);
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('lastValueFrom'));
+  await expect(service.locked()).rejects.toThrow('lastValueFrom');
   expect(await outcomeOf(service.stacked())).toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 
@@ -233,8 +231,8 @@ describe('@Scheduled with @LeaderOnly', () => {
     },
   );
 
-  it('warns once if a job calls a @LeaderOnly method in a process that does not lead', async () => {
-    const warn = vi.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
+  it('fails each run of a job that calls a @LeaderOnly method in a process that does not lead', async () => {
+    vi.spyOn(Logger.prototype, 'error').mockImplementation(() => undefined);
     class Indirect extends Reports {
       @Scheduled('report', JOB)
       async tick(): Promise<void> {
@@ -242,10 +240,10 @@ describe('@Scheduled with @LeaderOnly', () => {
       }
     }
     await start('a', Reports);
-    await start('b', Indirect);
+    const { process } = await start('b', Indirect);
     await cluster.advance('3m');
-    expect(warn).toHaveBeenCalledExactlyOnceWith(
-      expect.stringContaining("add @LeaderOnly('leader') to the @Scheduled method"),
-    );
+    const failures = process.events.filter(({ type }) => type === 'run-failed');
+    expect(failures).toHaveLength(3);
+    expect(JSON.stringify(failures[0])).toContain("add @LeaderOnly('leader') to the @Scheduled");
   });
 });

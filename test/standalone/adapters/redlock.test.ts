@@ -106,8 +106,12 @@ describe('a lock from acquire()', () => {
     'excludes %s for its duration, if an outage ends %s after the last extension',
     async (rival, outage) => {
       const lock = await a.redlock.acquire(['x'], 60_000);
-      const takenAt = (rival === 'another process' ? b : a).redlock
-        .using(['x'], 1_000, { retryCount: -1 }, () => Promise.resolve(now()));
+      const takenAt = (rival === 'another process' ? b : a).redlock.using(
+        ['x'],
+        1_000,
+        { retryCount: -1 },
+        () => Promise.resolve(now()),
+      );
       await cluster.advance('1s');
       a.process.disconnect();
       // The worst moment: the session is valid for only 100 ms more.

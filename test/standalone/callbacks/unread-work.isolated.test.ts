@@ -6,7 +6,7 @@ import { PassThrough, Readable, Transform } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { DatabaseSync } from 'node:sqlite';
 import { BehaviorSubject, connectable, defer, lastValueFrom, map, of, Subject } from 'rxjs';
-import { describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { Leasehold, Lock } from '../../../src/index.ts';
 import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
@@ -58,28 +58,16 @@ it.each(Object.entries(RUNS))(
   },
 );
 
-const UNSUBSCRIBED = ['an election', 'a tick of a job'];
-
-it.each(Object.entries(RUNS).filter(([name]) => UNSUBSCRIBED.includes(name)))(
+it.each(Object.entries(RUNS))(
   '%s rejects if the callback returns a cold Observable',
   async (_, run) => {
     await using cluster = new TestCluster();
+    cluster.server('orders');
     const { leasehold } = cluster.process('first');
     const rejected = run(leasehold, () => COLD).catch((error: unknown) => error);
     expect(await cluster.settled(rejected)).toEqual(failure('INVALID_ARGUMENT', /lastValueFrom/));
   },
 );
-
-it('locks return a cold Observable, and warn once', { tags: 'long' }, async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  for (const [, run] of Object.entries(RUNS).filter(([name]) => !UNSUBSCRIBED.includes(name))) {
-    await using cluster = new TestCluster();
-    cluster.server('orders');
-    const { leasehold } = cluster.process('first');
-    expect(await cluster.settled(run(leasehold, () => COLD))).toBe(COLD);
-  }
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('lastValueFrom'));
-});
 
 it('run() returns the value of a cold Observable with lastValueFrom()', async () => {
   expect(await outcomeOf(() => lastValueFrom(COLD))).toBe('1');
