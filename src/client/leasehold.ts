@@ -20,6 +20,7 @@ import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
 import { isPermits } from '../protocol/permits.ts';
 import { numberText, checkMethods } from '../util/arguments.ts';
+import { checkNameEnds } from '../util/invisible-characters.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
 import { invalid } from '../util/errors.ts';
@@ -106,7 +107,10 @@ export class Leasehold implements AsyncDisposable {
    * are the same as those of `lock(name)`. See `docs/guides/deadlocks.md`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
-    return this.#proxy.wrap(this.#core.locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
+    // JavaScript may pass an iterator, which can be read only once.
+    const all = [...names];
+    for (const name of all) checkNameEnds(name);
+    return this.#proxy.wrap(this.#core.locks.lockAll(all, lockDelaySeconds(options.lockDelay)));
   }
 
   /**

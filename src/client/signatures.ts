@@ -34,7 +34,7 @@ import {
   type Positional,
   type Signature,
 } from '../util/arguments.ts';
-import { warnIfInvisible } from '../util/invisible-characters.ts';
+import { checkNameEnds } from '../util/invisible-characters.ts';
 import type { ConnectOptions } from './options.ts';
 
 /** The signatures of the public API. `util/arguments.ts` has the rules. */
@@ -110,16 +110,11 @@ const LATCH: OptionTypes<LatchOptions> = { count: true };
 const BARRIER: OptionTypes<BarrierOptions> = { parties: true };
 
 const WORK: Positional = { expected: 'a function', accepts: (work) => typeof work === 'function' };
-const NAME: Positional = { ...VALUE, warn: warnIfInvisible };
+const NAME: Positional = { ...VALUE, check: checkNameEnds };
 /** Rejects a string, of which each character would be locked. */
 const NAMES: Positional = {
   expected: 'an array of names',
   accepts: (names) => hasMethod(names, Symbol.iterator),
-  warn: (names) => {
-    // Reading any other iterable might consume it.
-    if (Array.isArray(names) || names instanceof Set)
-      for (const name of names) warnIfInvisible(name);
-  },
 };
 
 export const CONNECT: Signature = {

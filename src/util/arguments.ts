@@ -11,8 +11,8 @@ import { isObject } from './json-fields.ts';
 export interface Positional {
   readonly expected: string;
   readonly accepts: (value: unknown) => boolean;
-  /** Warns about an accepted value that is probably a mistake. */
-  readonly warn?: (value: unknown) => void;
+  /** Throws if a value of the right kind is a mistake. */
+  readonly check?: (value: unknown) => void;
 }
 
 /** `true` stands for an option that the function validates itself. */
@@ -60,9 +60,9 @@ export function checkArguments(
   const { positional, options, needsOptions, usage } = signature;
   const count = isIteration(args) ? 1 : args.length;
   let index = 0;
-  for (const { accepts, expected, warn } of positional ?? []) {
+  for (const { accepts, expected, check } of positional ?? []) {
     if (!accepts(args[index])) throw wrongKind(what, expected, args[index], usage);
-    warn?.(args[index]);
+    check?.(args[index]);
     index += 1;
   }
   if (options) {

@@ -29,6 +29,7 @@ export const BREAKS: readonly Break[] = [
     json: [/\.holders\.\d+\.fence$/, /^watch\.fence$/],
   },
   { step: 'The SBOM has one name.' },
+  { step: 'A name cannot end with a line break.' },
 
   // Adapters
   { step: "A redlock outlasts its holder's session." },
