@@ -108,10 +108,7 @@ interface LockFields {
   readonly server?: string;
 }
 
-/**
- * Returns the metric attributes of a lock. For a lock on a lock server, the label is the server's name instead of the
- * lock's name. A server has so many locks that their names would cause high cardinality.
- */
-function metricAttributes({ lock, server }: LockFields): Attributes {
-  return server === undefined ? { 'leasehold.lock': lock } : { 'leasehold.server': server };
+/** Only spans have the name of a lock. It often contains an id, and each value would be a time series. */
+function metricAttributes({ server }: LockFields): Attributes {
+  return server === undefined ? {} : { 'leasehold.server': server };
 }

@@ -112,6 +112,28 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
   });
 }
 
+/** Replaces the variables as Grafana would, if each is set to "All" and the scrape interval is 15 s. */
+function withAllSelected(expr: string, dashboard: string): string {
+  const { templating } = JSON.parse(dashboard) as {
+    templating: { list: { name: string; allValue?: string }[] };
+  };
+  return templating.list.reduce(
+    (query, { name, allValue = '.*' }) => query.replaceAll(`$${name}`, allValue),
+    expr.replaceAll('$__rate_interval', '1m'),
+  );
+}
+
+/** Returns the queries of a Grafana dashboard that find a series in these scrapes. */
+export async function queriesWithData(file: string, scrapes: readonly Scrape[]): Promise<string[]> {
+  const text = await readFile(join(root, chart, 'files', file), 'utf8');
+  const { panels } = JSON.parse(text) as { panels: Panel[] };
+  const queries = panels
+    .flatMap(({ targets = [] }) => targets)
+    .map(({ expr }) => withAllSelected(expr, text));
+  const found = await evaluate({ rules: { groups: [] }, queries, scrapes, honorLabels: true });
+  return queries.filter((_, index) => found.queries[index]?.length);
+}
+
 /**
  * Checks that each query of a Grafana dashboard returns a series. The series must have the labels that the query's
  * legend uses. The queries of dashboard variables are checked too.
@@ -131,11 +153,7 @@ export async function expectSeries(
     }),
   );
   const targets = [...panels, ...variables].filter(isSelected).flatMap((one) => one.targets ?? []);
-  // Replace the dashboard variables as Grafana would. Assume that every variable is set to "All" and that the scrape
-  // interval is 15 s.
-  const queries = targets.map(({ expr }) =>
-    expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(job|namespace|server)/g, '.*'),
-  );
+  const queries = targets.map(({ expr }) => withAllSelected(expr, text));
   expect(queries).not.toEqual([]);
   for (const honorLabels of [true, false]) {
     const found = await evaluate({ rules: { groups: [] }, queries, scrapes, honorLabels });

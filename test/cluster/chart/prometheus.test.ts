@@ -6,9 +6,10 @@ import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.t
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/operator/operator-world.ts';
-import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
+import { allFirings, expectSeries, firings, queriesWithData, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 import { TestPods } from './pod-locks/virtual-pods.ts';
+import type { Scrape } from './prometheus.ts';
 
 const MINUTE_MS = 60_000;
 /** How long a test waits after starting the operator, so that Prometheus has scraped it a few times. */
@@ -524,6 +525,35 @@ test('a stale gauge of a former operator leader fires no alert, even without a `
     return { ...scrape, target };
   });
   expect(await allFirings(scrapes)).toEqual([]);
+});
+
+describe("the library's histograms, under the names that an OpenTelemetry Collector gives them", () => {
+  /** Half an hour of an application in which each wait, hold and renewal takes 15 minutes. */
+  function scrapesWith(label: string): Scrape[] {
+    const histograms = (count: number): string[] =>
+      ['lock_wait', 'lock_hold', 'renewal'].flatMap((name) => [
+        `leasehold_${name}_seconds_bucket{${label},le="700"} 0`,
+        `leasehold_${name}_seconds_bucket{${label},le="900"} ${String(count)}`,
+        `leasehold_${name}_seconds_bucket{${label},le="+Inf"} ${String(count)}`,
+        `leasehold_${name}_seconds_sum{${label}} ${String(count * 900)}`,
+        `leasehold_${name}_seconds_count{${label}} ${String(count)}`,
+      ]);
+    return Array.from({ length: 120 }, (_, count) => ({
+      at: Date.UTC(2027, 0) + count * 15_000,
+      target: { namespace: 'billing', job: 'billing' },
+      text: `${histograms(count).join('\n')}\n`,
+    }));
+  }
+
+  test.each(['LeaseholdWaitsLong', 'LeaseholdRenewalsSlow'])('do not fire %s', async (name) => {
+    expect(await firings({ scrapes: scrapesWith('kind="term"') }, name)).toEqual([]);
+  });
+
+  test("are not in the dashboard, unlike the operator's", async () => {
+    const ofOperator = scrapesWith('lock_namespace="billing"');
+    expect(await queriesWithData('dashboard.json', ofOperator)).not.toEqual([]);
+    expect(await queriesWithData('dashboard.json', scrapesWith('kind="term"'))).toEqual([]);
+  });
 });
 
 describe('the dashboard', () => {

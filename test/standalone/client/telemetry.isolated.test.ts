@@ -142,9 +142,9 @@ describe('openTelemetry', () => {
     expect(measured).toEqual([
       ['leasehold.renewal', 1.5, { kind: 'term' }],
       ['leasehold.events', 1, { type: 'acquired' }],
-      ['leasehold.lock.wait', 1.5, { 'leasehold.lock': lock, 'leasehold.how': 'granted' }],
+      ['leasehold.lock.wait', 1.5, { 'leasehold.how': 'granted' }],
       ['leasehold.events', 1, { type: 'released' }],
-      ['leasehold.lock.hold', 0.25, { 'leasehold.lock': lock }],
+      ['leasehold.lock.hold', 0.25, {}],
       ['leasehold.events', 1, { type: 'released' }],
       ['leasehold.lock.hold', 0.25, { 'leasehold.server': 'orders' }],
     ]);
