@@ -29,7 +29,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   static async start(directory: string): Promise<Cluster> {
-    const cluster = new Cluster(await ApiServer.start(), directory);
+    // Short tokens are easier to compare on the screen, and no data outlives the demo.
+    const cluster = new Cluster(await ApiServer.start({ initialResourceVersion: 1n }), directory);
     await writeFile(cluster.kubeconfig, cluster.#server.kubeconfig(), { mode: 0o600 });
     return cluster;
   }

@@ -31,6 +31,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'The SBOM has one name.' },
   { step: 'A name cannot end with a line break.' },
   { step: "The library's metrics have no lock names." },
+  { step: 'Development tokens come from the clock.' },
 
   // Adapters
   { step: "A redlock outlasts its holder's session." },

@@ -57,6 +57,10 @@ versions, its certificate and tokens. With --port as well, clients simply
 continue. The file is saved a quarter of a second after each change, and at the
 end. It contains the key that signs tokens.
 
+Fencing tokens grow across restarts, because the first resourceVersion comes
+from the clock. They are higher than those of most real clusters: if you move a
+database to a cluster, reset its tokens.
+
 Some clusters, such as those of GKE, have resourceVersions of 19 digits. Fencing
 tokens there have 24 digits and do not fit into 64 bits. To test your schema
 with such tokens, pass --initial-resource-version as in the last example. If
@@ -91,7 +95,7 @@ export function addDevCommand(program: Command): void {
       '--kubeconfig <file>',
       'write the kubeconfig here instead of into a temporary directory',
     )
-    .option('--initial-resource-version <n>', 'start at this resourceVersion')
+    .option('--initial-resource-version <n>', 'start at this resourceVersion (default: from the clock)')
     .option('--no-dashboard', 'do not serve the dashboard')
     .option('--verbose', 'log every request to stderr')
     .addHelpText('after', MANUAL)
@@ -180,7 +184,8 @@ async function run(command: readonly string[], flags: DevFlags): Promise<void> {
   }
 }
 
-function initialVersionOf({ initialResourceVersion = '1' }: DevFlags): bigint {
+function initialVersionOf({ initialResourceVersion }: DevFlags): bigint | undefined {
+  if (initialResourceVersion === undefined) return undefined;
   try {
     return parseInitialVersion(initialResourceVersion, '--initial-resource-version');
   } catch (error) {

@@ -57,6 +57,19 @@ describe('leasehold dev', () => {
     },
   );
 
+  it('gives higher fencing tokens after a restart without a state', { tags: 'long' }, async () => {
+    const fences: bigint[] = [];
+    for (const turns of [20, 1]) {
+      const program = dev('--no-dashboard');
+      const leasehold = await connect({ kubeconfig: await kubeconfigOf(program), ttl: LONG_TTL });
+      for (let turn = 0; turn < turns; turn += 1)
+        fences.push(await leasehold.lock('kept').run(({ fence }) => fence));
+      await leasehold.close();
+      await program.end();
+    }
+    expect(fences.at(-1)).toBeGreaterThan(fences.at(-2) ?? Infinity);
+  });
+
   it(
     'persists its state in a file, so that fencing tokens keep growing after a restart',
     { tags: 'long' },
@@ -94,7 +107,7 @@ describe('leasehold dev', () => {
         expect(await program.end()).toMatchObject({ code: 0, errors: '' });
       }
       const [small = 0n, large = 0n, restarted = 0n] = fences.map((fence) => fence / 65_536n);
-      expect(small).toBeLessThan(1_000n);
+      expect(small).toBeLessThan(2n ** 47n);
       expect(large).toBeGreaterThan(LARGE_VERSION);
       expect(restarted).toBeGreaterThan(large);
       expect(restarted).toBeLessThan(large + 10_000n);
