@@ -1,4 +1,4 @@
-import { isError } from '../../util/errors.ts';
+import { isError, textOf } from '../../util/errors.ts';
 import { decode, joined, type Decoded } from './decode.ts';
 import { isJsonObject, printed, type Json, type KubeObject } from './object.ts';
 import type { FieldValidation } from './options.ts';
@@ -167,30 +167,14 @@ function isTooDeep(text: string): boolean {
   return false;
 }
 
-/** Escapes a control character as Go's error messages do. */
-function printable(character: string): string {
-  const code = character.charCodeAt(0);
-  const isControl = code < 0x20 || (code >= 0x7f && code <= 0xa0);
-  return isControl ? `\\u${code.toString(16).padStart(4, '0')}` : character;
-}
-
-/** Returns the error message that Go's encoding/json gives for this text. Returns an empty string for valid JSON. */
+/** Returns why the API server rejects this text as JSON, or an empty string. */
 export function jsonProblem(text: string): string {
-  if (text.trim() === '') return 'unexpected end of JSON input';
-  if (isTooDeep(text)) return "invalid character '[' exceeded max depth";
+  if (isTooDeep(text)) return `invalid JSON: nested more than ${String(MAX_DEPTH)} levels deep`;
   try {
     JSON.parse(text);
     return '';
   } catch (error) {
-    const message = isError(error) ? error.message : '';
-    const position = /position (\d+)/.exec(message)?.[1];
-    const isEnd = /end of JSON|Unterminated/.test(message);
-    if (isEnd || Number(position) >= text.trimEnd().length) return 'unexpected end of JSON input';
-    const found = position === undefined ? text.trim()[0] : text[Number(position)];
-    const character = printable(found ?? '');
-    if (/after JSON/.test(message)) return `invalid character '${character}' after top-level value`;
-    const inKey = /property name/.test(message) ? 'object key string' : 'value';
-    return `invalid character '${character}' looking for beginning of ${inKey}`;
+    return `invalid JSON: ${textOf(error)}`;
   }
 }
 

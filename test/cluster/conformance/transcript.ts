@@ -31,6 +31,8 @@ const agePattern = /^(\d+m)?\d+s$/;
  * its fields in different orders.
  */
 const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
+/** Matches the words for invalid JSON, which come from the parsers of Go and V8. */
+const syntaxError = /: (?:unexpected end of JSON|invalid character|invalid JSON: ).*/s;
 /**
  * A timestamp within this distance of the current time is assumed to come from the server, and is masked. The cases
  * themselves send only timestamps from other years.
@@ -98,6 +100,7 @@ class Normaliser {
     if (key === 'request') return this.#uidsIn(this.#versionsInQuery(text));
     const masked = text
       .replace(timePattern, maskTime)
+      .replace(syntaxError, ': <syntax error>')
       .replace(quotedDocument, '$1Invalid value: <document>');
     return this.#uidsIn(this.#versionsInMessage(masked));
   }
