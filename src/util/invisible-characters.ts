@@ -18,7 +18,9 @@ export function visibleName(name: string): string {
  */
 export function checkNameEnds(name: unknown): void {
   if (typeof name !== 'string' || !/^\ufeff|[\r\n]$/.test(name)) return;
-  const problem = name.startsWith('\ufeff') ? 'starts with a byte order mark' : 'ends with a line break';
+  const problem = name.startsWith('\ufeff')
+    ? 'starts with a byte order mark'
+    : 'ends with a line break';
   throw invalid(
     `the name ${printable(JSON.stringify(name))} ${problem}: trim it. If the name is already in use, see docs/reference/locks.md#names`,
   );

@@ -95,7 +95,10 @@ export function addDevCommand(program: Command): void {
       '--kubeconfig <file>',
       'write the kubeconfig here instead of into a temporary directory',
     )
-    .option('--initial-resource-version <n>', 'start at this resourceVersion (default: from the clock)')
+    .option(
+      '--initial-resource-version <n>',
+      'start at this resourceVersion (default: from the clock)',
+    )
     .option('--no-dashboard', 'do not serve the dashboard')
     .option('--verbose', 'log every request to stderr')
     .addHelpText('after', MANUAL)

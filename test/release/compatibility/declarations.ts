@@ -1,6 +1,7 @@
 import { cpSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
+import { isInternal } from '../../../scripts/reference/entry.ts';
 import { PACKAGES, type Version } from './builds.ts';
 
 /**
@@ -67,7 +68,7 @@ function shortened(text: string): string {
 
 /**
  * Copies the `.d.ts` files of a version, and changes them so that the compiler can compare two versions structurally.
- * Private and internal members are removed, because they would make all classes incompatible. Methods become function
+ * Members that the reference does not show are removed, because programs cannot rely on them. Methods become function
  * properties, because the compiler checks parameter types strictly only for function properties.
  */
 export function copyComparableDeclarations(version: Version, directory: string): void {
@@ -114,7 +115,7 @@ function comparableTransformer(context: ts.TransformationContext): ts.Transforme
 type Method = ts.MethodDeclaration | ts.MethodSignature;
 
 /**
- * Removes the private and internal members, and turns methods into function properties.
+ * Removes the members that the reference does not show, and turns methods into function properties.
  *
  * @param originals - the same members before the transformation, which still have their JSDoc tags
  */
@@ -144,5 +145,5 @@ function functionOf({ typeParameters, parameters, type }: Method): ts.TypeNode {
 function isHidden(member: ts.Node | undefined): boolean {
   if (!member) return false;
   const isPrivate = ts.isPropertyDeclaration(member) && ts.isPrivateIdentifier(member.name);
-  return isPrivate || ts.getJSDocTags(member).some(({ tagName }) => tagName.text === 'internal');
+  return isPrivate || isInternal(member);
 }
