@@ -16,6 +16,8 @@
 # command get SIGTERM after one second, and SIGKILL after two. A child escapes if it calls setsid, or
 # if it both leaves the process group and clears its environment.
 #
+# If the command dies of SIGKILL, SIGSEGV or the like, the sidecar keeps the lock for its crash delay.
+#
 # SIGHUP, SIGINT and SIGTERM to the calling script go to the command. After the release, the script
 # receives the signal too: its own trap runs, or it ends.
 leasehold_run() {
@@ -90,7 +92,7 @@ _leasehold_relay() {
 _leasehold_supervise() {
   echo "$BASHPID" >&"$lh_report"
   # The command gets the environment, so these variables have names of their own.
-  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0 lh_lost=''
+  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0 lh_lost='' lh_outcome=''
   while [[ $# -gt 1 && $1 == --?* ]]; do
     if [[ $1 == --wait ]]; then lh_wait=$2; fi
     if [[ $1 == --atMost ]]; then lh_at_most=$2; fi
@@ -115,7 +117,7 @@ _leasehold_supervise() {
   shift
 
   # This may fail: a lock that nobody renews expires. A command that outlives this shell keeps the lock.
-  trap 'trap "" HUP INT TERM; ((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
+  trap 'trap "" HUP INT TERM; ((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id$lh_outcome" "$((lh_fence ? 300 : 0))"' EXIT
   _leasehold_insist POST "$lh_lock?id=$lh_id$lh_query" "$lh_wait"
   if [[ $lh_status == 503 && $lh_wait == 0 ]]; then _leasehold_try_again "$lh_lock?id=$lh_id$lh_query"; fi
   if [[ $lh_status != 200 ]]; then
@@ -153,6 +155,9 @@ _leasehold_supervise() {
   _leasehold_end_children "$command" "$renewal"
   lh_runs=0
   trap '' HUP INT TERM
+  case $( ((code > 128)) && kill -l "$code" 2>/dev/null) in
+    ABRT | BUS | FPE | ILL | KILL | SEGV | SYS | TRAP) lh_outcome='?outcome=crashed' ;;
+  esac
   {
     kill -0 "$renewal" || was_renewing=0
     kill -USR1 -- "-$renewal" || true
@@ -167,7 +172,7 @@ _leasehold_supervise() {
     exit 79
   fi
   trap - EXIT
-  _leasehold_insist DELETE "$lh_lock/$lh_id" 300
+  _leasehold_insist DELETE "$lh_lock/$lh_id$lh_outcome" 300
   if [[ -n $lh_lost ]]; then
     _leasehold_warn 'the lock was lost before its release'
     exit 79

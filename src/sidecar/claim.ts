@@ -1,6 +1,7 @@
 import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { pause, type Clock } from '../util/clock.ts';
 import { asError, LeaseholdError } from '../util/errors.ts';
+import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { MARGIN } from '../protocol/validity.ts';
 import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/hold/held.ts';
@@ -33,12 +34,14 @@ export interface ClaimSpec {
   readonly mode: string;
   /** Extra time for which the lock stays taken if the HTTP client fails to renew the lock. */
   readonly lockDelayMs?: number;
+  /** The TTL after which the grant expires if the sidecar dies. The default is that of the session. */
+  readonly ttlMs?: number;
   /** @param signal - cancels the wait */
   readonly acquire: (signal: AbortSignal) => Promise<Grant>;
 }
 
-/** The clock of the sidecar, and the TTL of its session. */
-export type Timing = Pick<Leasehold, 'clock' | 'ttlMs'>;
+/** The clock of the sidecar, the TTL of its session, and its `--crash-delay`. */
+export type Timing = Pick<Leasehold, 'clock' | 'ttlMs' | 'crashDelayMs'>;
 
 /** What an HTTP response promises to the client program that holds a lock. */
 export interface Guarantee {
@@ -73,6 +76,7 @@ export class Claim {
    */
   readonly #released = new AbortController();
   readonly #lockDelayMs: number;
+  readonly #crashDelayMs: number;
   #held: Grant | undefined;
   #releasing: Promise<void> | undefined;
   /** How many HTTP requests are waiting for the lock. */
@@ -96,13 +100,14 @@ export class Claim {
 
   /** @param closing - aborts when the sidecar starts to shut down */
   constructor(
-    { lock, mode, lockDelayMs = 0, acquire }: ClaimSpec,
-    { clock, ttlMs }: Timing,
+    { lock, mode, lockDelayMs = 0, ttlMs: ownTtlMs, acquire }: ClaimSpec,
+    { clock, ttlMs, crashDelayMs }: Timing,
     closing: AbortSignal,
   ) {
     this.lock = lock;
     this.mode = mode;
     this.#lockDelayMs = lockDelayMs;
+    this.#crashDelayMs = crashDelayFor(ownTtlMs ?? ttlMs, crashDelayMs);
     this.#clock = clock;
     this.#ttlMs = ttlMs;
     this.#closing = closing;
@@ -219,11 +224,21 @@ export class Claim {
     else this.#end(reasonOf(this.#closing));
   }
 
-  /** Called when the owner's process has ended. Its work has stopped, so only the lock-delay remains to wait for. */
+  /** Called when the owner's process has ended. */
   onOwnerEnded(): void {
-    this.#workStoppedBy = 0;
     const message = `the process that acquired ${this.lock} has ended, or has closed its connection to the sidecar`;
-    this.#end(new LeaseholdError('LOST', message), this.#lockDelayMs);
+    this.onCrashed(new LeaseholdError('LOST', message));
+  }
+
+  /**
+   * Called when the work has died. Its requests may still run, so the release waits for the crash delay and the
+   * lock-delay.
+   *
+   * @param reason - the error for later requests with this id
+   */
+  onCrashed(reason: Error): void {
+    this.#workStoppedBy = 0;
+    this.#end(reason, this.#crashDelayMs + this.#lockDelayMs);
   }
 
   /**
@@ -242,14 +257,14 @@ export class Claim {
    * Ends the acquisition without a request from the client program, which may still be working. So the sidecar releases
    * the lock only after the guaranteed time plus a safety margin.
    */
-  #end(reason: Error, lockDelayMs = 0): void {
+  #end(reason: Error, extraDelayMs = 0): void {
     if (this.over.aborted) return;
     this.#abort(reason);
     if (!this.wasPromised) {
       void this.#release(UNDELIVERED);
       return;
     }
-    const delay = Math.max(0, this.#workStoppedBy - this.#clock.now()) + lockDelayMs;
+    const delay = Math.max(0, this.#workStoppedBy - this.#clock.now()) + extraDelayMs;
     if (delay === 0) void this.#release(reason);
     else this.#cancelEnd = this.#clock.schedule(delay, () => void this.#release(reason));
   }

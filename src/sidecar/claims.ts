@@ -124,6 +124,13 @@ export class Claims {
     return end?.message === RELEASED.message ? undefined : end;
   }
 
+  /** Like {@link release}, for work that has crashed. Returns before the delayed release. */
+  async releaseAfterCrash(id: string, lock: string): Promise<LeaseholdError | undefined> {
+    if (!this.#claims.has(id)) return this.release(id, lock);
+    this.get(id, lock).onCrashed(RELEASED);
+    return undefined;
+  }
+
   /** Counts the acquisitions that client programs hold or wait for. */
   count(): ClaimCounts {
     const active = [...this.#claims.values()].filter(({ over }) => !over.aborted);

@@ -82,7 +82,7 @@ export class Elections {
     const election = this.election(name);
     const acquire = (signal: AbortSignal): Promise<Grant> =>
       this.#campaign(election, timeout, signal);
-    return { lock: electionOf(name), mode: 'lead', acquire };
+    return { lock: electionOf(name), mode: 'lead', ttlMs: this.ttl, acquire };
   }
 
   /**

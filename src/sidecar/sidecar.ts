@@ -33,9 +33,9 @@ interface ClaimParams extends LockAddress {
   readonly id: string;
 }
 
-/** Parameters of the HTTP operation `finishRun`. */
+/** Parameters of the HTTP operations `release` and `finishRun`. */
 interface FinishParams extends ClaimParams {
-  readonly outcome?: 'done' | 'failed';
+  readonly outcome?: 'done' | 'failed' | 'crashed';
   readonly error?: string;
 }
 
@@ -187,7 +187,9 @@ export class Sidecar implements Handler {
     if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
     const failure =
       outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
-    const loss = await this.#claims.release(id, subject, failure);
+    const loss = await (outcome === 'crashed'
+      ? this.#claims.releaseAfterCrash(id, subject)
+      : this.#claims.release(id, subject, failure));
     const headers = loss ? { 'leasehold-lost': loss.code } : {};
     return { status: 200, headers, json: { id, name }, text: '' };
   }

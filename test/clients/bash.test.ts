@@ -56,6 +56,24 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
+  it.for([
+    { signal: 'KILL', code: 137, words: [], delayMs: 3_000 },
+    { signal: 'SEGV', code: 139, words: ['--lockDelay', '1s'], delayMs: 4_000 },
+  ])(
+    'keeps the lock for $delayMs ms after SIG$signal',
+    async ({ signal, code, words, delayMs }) => {
+      const lock = cluster.node.lock(`crashed-by-${signal}`);
+      const work = `ulimit -c 0; echo held; read -r _; kill -${signal} $$`;
+      const program = runInBash(sidecar.url, ...words, lock.name, 'sh', '-c', work);
+      await program.printed(/held/);
+      const crashedAt = performance.now();
+      program.write('\n');
+      await lock.run(() => undefined);
+      expect(performance.now() - crashedAt).toBeGreaterThanOrEqual(delayMs);
+      expect((await program.finished).code).toBe(code);
+    },
+  );
+
   it('accepts a --wait of several units, unless they are out of order', async () => {
     const lock = cluster.node.lock('several-units');
     const held = await lock.acquire();

@@ -14,8 +14,9 @@ import { sidecarMetricsPort, sidecarPort } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
+import { chosenCrashDelay, crashDelayOption, type CrashDelayFlags } from './crash-delay-option.ts';
 
-interface SidecarFlags extends ConnectionFlags {
+interface SidecarFlags extends ConnectionFlags, CrashDelayFlags {
   readonly port?: string;
   readonly metricsPort?: string;
   readonly ttl: string;
@@ -79,7 +80,8 @@ export function addSidecarCommand(program: Command): void {
       'serve Prometheus metrics, and no locks, at this port of all interfaces (default: LEASEHOLD_SIDECAR_METRICS_PORT, or none)',
     )
     .option('--ttl <duration>', 'how long locks stay held if the sidecar dies: 2s to 3600s', ttl)
-    .option('--election-ttl <duration>', 'the same for elections: 15s to 3600s', ttl);
+    .option('--election-ttl <duration>', 'the same for elections: 15s to 3600s', ttl)
+    .addOption(crashDelayOption());
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (flags: SidecarFlags) => {
@@ -109,6 +111,7 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
       `the TTL of elections is ${flags.electionTtl}, but responses of /leader need at least 15s: raise it, or set --election-ttl 15s`,
     );
   }
+  chosenCrashDelay(flags);
   const signals = new SignalHandling();
   const [{ Sidecar }, { HttpServer }, { PodGate }, { connectSidecar }] = await Promise.all([
     import('../../sidecar/sidecar.ts'),
@@ -129,7 +132,7 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
   const opening = connectSidecar((options) =>
     open(
       flags,
-      { ...options, ttl: flags.ttl, onEvent },
+      { ...options, ttl: flags.ttl, crashDelay: flags.crashDelay, onEvent },
       { isForOthers: true, onRenewal: metrics?.onRenewal },
     ),
   );

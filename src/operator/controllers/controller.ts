@@ -2,7 +2,7 @@
  * A control loop of the operator. The manager runs every controller while this replica is the leader.
  *
  * A typical controller subscribes to stores of the cache in `run()`, adds a key to its `WorkQueue` for each relevant
- * change, and lets the queue call `reconcile()`. `TermController` is a short example.
+ * change, and lets the queue call `reconcile()`. `LockController` is a short example.
  *
  * @typeParam Request - identifies what to reconcile, such as a namespace or a lock
  */

@@ -65,8 +65,8 @@ export type Report =
       readonly proof: Proof | NodeShutdown | undefined;
       /** True if the dead session held the lock, false if it was a waiter. */
       readonly held: boolean;
-      /** The part of `tookMs` that the holder has asked for. */
-      readonly lockDelayMs?: number;
+      /** The part of `tookMs` that is intended: the crash delay and the lock-delay. */
+      readonly delayMs?: number;
       readonly tookMs: number;
     })
   | {

@@ -208,14 +208,14 @@ export class Metrics {
     } else if (report.type === 'pod-ungated') {
       this.#podWaits.observe(namespaceLabels(report.namespace), report.waitedMs / 1_000);
     } else if (report.type === 'settled' && report.session) {
-      // A lock delay is intended, so it must not raise the alert for slow failovers.
-      const { lockDelayMs = 0 } = report;
-      this.#reclaimTime.observe(Math.max(0, report.tookMs - lockDelayMs) / 1_000);
+      // This delay is intended, so it must not raise the alert for slow failovers.
+      const { delayMs = 0 } = report;
+      this.#reclaimTime.observe(Math.max(0, report.tookMs - delayMs) / 1_000);
       if (report.held) this.#lost.inc({ how: 'reclaimed' });
       if (!report.held || !report.proof || report.holders.length === 0) return;
       // Nothing records when the processes of a lost node have ended.
       if ('node' in report.proof) return;
-      const took = this.#clock.wall() - report.proof.finishedAt - lockDelayMs;
+      const took = this.#clock.wall() - report.proof.finishedAt - delayMs;
       // `finishedAt` comes from the node's clock and not from the operator's, so clock skew can make `took` negative.
       if (took >= 0) this.#deathToHolder.observe(took / 1_000);
     }

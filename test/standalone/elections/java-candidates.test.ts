@@ -48,7 +48,7 @@ test.each([
     const pod = await world.pod('other');
     await leadAs(manager);
     await world.die(pod);
-    await world.time.advance(1_000);
+    await world.time.advance(4_000);
     expect(holder()).toBe(expected);
   },
 );

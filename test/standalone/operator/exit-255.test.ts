@@ -14,7 +14,7 @@ import {
   verdictAt,
   verdictOnLeader,
 } from './operator-fixtures.ts';
-import { OperatorWorld } from './operator-world.ts';
+import { CRASH_DELAY_MS, OperatorWorld } from './operator-world.ts';
 
 type Acquire = (client: Leasehold) => Promise<{ readonly valid: boolean }>;
 
@@ -45,13 +45,13 @@ describe.each([
     expect(first.valid).toBe(true);
   });
 
-  it(`is replaced after ${String(silenceSeconds)} s without a renewal if it has died`, async () => {
+  it(`is replaced after ${String(silenceSeconds)} s without a renewal and the crash delay if it has died`, async () => {
     const { world, holder, next } = await start();
     const diedAt = world.time.now;
     world.crash(holder);
     await world.reportTermination(holder, { exitCode: 255 });
     await world.time.settled(next);
-    const seconds = (world.time.now - diedAt) / 1_000;
+    const seconds = (world.time.now - diedAt - CRASH_DELAY_MS) / 1_000;
     expect(seconds).toBeGreaterThan(silenceSeconds);
     expect(seconds).toBeLessThan(silenceSeconds + 3);
   });

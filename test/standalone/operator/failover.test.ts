@@ -6,6 +6,7 @@ import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 import { pause } from '../../../src/util/clock.ts';
 import {
+  CRASH_DELAY_MS,
   OperatorWorld,
   intercept,
   seconds,
@@ -13,13 +14,16 @@ import {
   type TestPod,
 } from './operator-world.ts';
 
-/** Virtual time in which the operator reacts, and nothing expires. */
-const AT_ONCE_MS = 100;
+/** Virtual time in which the operator reacts and the crash delay passes, but nothing expires. */
+const SOON_MS = CRASH_DELAY_MS + 100;
 
 let world: OperatorWorld;
+/** When each container ended, which a later status repeats. */
+const ends = new Map<string, string>();
 
 beforeEach(() => {
   world = new OperatorWorld();
+  ends.clear();
 });
 
 const holder = (name = 'controller'): string => world.lease(name)?.spec?.holderIdentity ?? '';
@@ -37,13 +41,15 @@ async function lead({ leasehold }: TestPod): Promise<void> {
 
 /** Reports these containers as terminated, and lets the operator react. */
 async function terminate(pod: TestPod, ...containers: string[]): Promise<void> {
-  const times = { startedAt: seconds(pod.startedAt), finishedAt: seconds(wallTimeOf(world.time)) };
   const containerStatuses = containers.map((name) => {
+    const finishedAt = ends.get(`${pod.uid}/${name}`) ?? seconds(wallTimeOf(world.time));
+    ends.set(`${pod.uid}/${name}`, finishedAt);
+    const times = { startedAt: seconds(pod.startedAt), finishedAt };
     const terminated = { containerID: `cri://${name}`, exitCode: 137, reason: 'Error', ...times };
     return { ...world.containerStatus({ terminated }), name };
   });
   await world.status(pod, { containerStatuses });
-  await world.time.advance(AT_ONCE_MS);
+  await world.time.advance(SOON_MS);
 }
 
 async function kill(pod: TestPod): Promise<void> {
@@ -63,7 +69,7 @@ describe('with an operator and default settings', () => {
     pod = await world.pod('worker', ['proxy']);
   });
 
-  it('a killed leader is replaced at once, although its mesh proxy runs', async () => {
+  it('a killed leader is replaced after 3 s, although its mesh proxy runs', async () => {
     await lead(pod);
     await kill(pod);
     expect(holder()).toBe('second');
@@ -91,7 +97,7 @@ describe('with an operator and default settings', () => {
     const finishedAt = seconds(wallTimeOf(world.time));
     await world.time.settled(pod.leasehold.election('controller').acquire());
     await world.reportTermination(pod, { finishedAt });
-    await world.time.advance(AT_ONCE_MS);
+    await world.time.advance(SOON_MS);
     expect(holder()).toMatch(/^worker_/);
   });
 
@@ -151,7 +157,7 @@ describe('with an operator and default settings', () => {
     expect([holder(), world.lease('invoices')]).toEqual(['second', undefined]);
   });
 
-  it('a killed member leaves its group at once', async () => {
+  it('a killed member leaves its group after 3 s', async () => {
     await world.time.settled(pod.leasehold.group('workers').join());
     const group = neighbor.leasehold.group('workers');
     await world.time.settled(group.join());
@@ -160,7 +166,7 @@ describe('with an operator and default settings', () => {
     expect(await world.time.settled(group.members())).toHaveLength(1);
   });
 
-  it('the shards of a killed member move at once', async () => {
+  it('the shards of a killed member move after 3 s', async () => {
     const owners = new Map<number, string>();
     for (const { name, leasehold } of [pod, neighbor]) {
       void leasehold.shards('orders', { count: 4 }).run(async ({ shard, signal }) => {
@@ -190,10 +196,10 @@ describe('with an operator and default settings', () => {
     return runners;
   }
 
-  it('the run of a killed process is retried at once', async () => {
+  it('the run of a killed process is retried after 3 s', async () => {
     const runners = await runJob({ every: '1h', retries: 1 });
     await kill(pod);
-    await world.time.advance(AT_ONCE_MS);
+    await world.time.advance(100);
     expect(runners).toEqual(['worker', 'neighbor']);
   });
 
@@ -235,5 +241,6 @@ it("a standby releases the Lease of the operator's killed leader, and of no othe
   expect(holder()).toBe('first');
   await terminate(leader, 'main');
   expect(holder(ELECTION)).toMatch(/^standby_/);
+  await world.time.advance(SOON_MS);
   expect(holder()).toBe('second');
 });

@@ -6,7 +6,7 @@ import { OperatorWorld, failures, revocations, intercept, seconds } from './oper
  * A timeout far below the session TTL of 15 s. No session can expire this quickly. So if a waiter gets a lock within
  * this time, the operator must have freed the lock.
  */
-const SOON_MS = 1_000;
+const SOON_MS = 4_000;
 
 let world: OperatorWorld;
 

@@ -83,7 +83,7 @@ describe("the end of a lock's ownership", () => {
   it('is not reported as a lost lock if the operator itself freed the lock of a terminated container', async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     await world.die(holder);
-    await world.time.settled(next, 1_000);
+    await world.time.settled(next, 4_000);
     await world.time.advance(STUCK_CHECK_MS);
     expect(reportsOf('settled')).toHaveLength(1);
     expect(reportsOf('lost')).toEqual([]);

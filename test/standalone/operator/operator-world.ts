@@ -18,6 +18,7 @@ import type { LeaseholdEvent, RenewalObserver } from '../../../src/util/events.t
 const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
 const TTL_SECONDS = 15;
+export const CRASH_DELAY_MS = 3_000;
 
 type OperatorFeatures = Partial<
   Pick<ManagerOptions, 'leaderLabel' | 'podLocks' | 'jobLocks' | 'namespaces'>
@@ -48,6 +49,8 @@ export class OperatorWorld {
   readonly nextRandom: Random;
   readonly #admin: DirectRequests;
   #containers = 0;
+  /** The option `crashDelay` of the processes that start from now on. */
+  crashDelayMs: number | undefined;
 
   /**
    * @param seed - decides, among other things, when watches reconnect and so deliver an event late
@@ -105,7 +108,12 @@ export class OperatorWorld {
         observe: (event) => this.events.push(event),
         onRenewal,
       },
-      { namespace: NAMESPACE, identity: { name, owner, container, isUnverified }, ttl },
+      {
+        namespace: NAMESPACE,
+        identity: { name, owner, container, isUnverified },
+        ttl,
+        crashDelayMs: this.crashDelayMs,
+      },
       () => undefined,
     );
     return {

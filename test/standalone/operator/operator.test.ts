@@ -1,13 +1,20 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
-import { OperatorWorld, failures, intercept, revocations, seconds } from './operator-world.ts';
+import {
+  CRASH_DELAY_MS,
+  OperatorWorld,
+  failures,
+  intercept,
+  revocations,
+  seconds,
+} from './operator-world.ts';
 
 /**
  * A timeout far below the session TTL of 15 s. No session can expire this quickly. So if a waiter gets a lock within
  * this time, the operator must have freed the lock.
  */
-const SOON_MS = 1_000;
+const SOON_MS = CRASH_DELAY_MS + 1_000;
 /**
  * If the operator did not see a container terminate, the operator waits until the last session renewal is this old. The
  * value is the renewal interval (TTL/3), plus TTL/10, plus 2 s for timestamps that are truncated to seconds. The sum is
@@ -115,16 +122,20 @@ describe('the operator', () => {
     ['catches up on terminations after an API server outage', false],
     ['relists when its resourceVersion has been compacted', true],
   ])('%s', async (_, isForgotten) => {
-    const { host, requests } = world.leader();
-    const { holder, next } = await world.holderAndWaiter();
+    const { host, requests, reports } = world.leader();
+    const holder = world.process('holder', (await world.pod('holder')).uid, 'main', 60);
+    await world.time.settled(holder.leasehold.lock('invoices').acquire());
+    const next = (await world.pod('waiter')).leasehold.lock('invoices').acquire();
+    await world.time.advance(5_000);
     host.cut = true;
     requests.breakWatches();
     await world.die(holder);
     if (isForgotten) world.handler.store.compact();
-    await world.time.advance(SOON_MS);
+    await world.time.advance(1_000);
     expect(world.isRevoked(holder)).toBe(false);
     host.cut = false;
-    await world.time.settled(next, 12_000);
+    await world.time.settled(next, 12_000 + CRASH_DELAY_MS);
+    expect(revocations(reports)).toHaveLength(1);
   });
 
   it('works correctly if its own clock is a year off', async () => {
@@ -178,7 +189,7 @@ it('a session is not revoked if a later Pod status contradicts the termination',
     lastState: { terminated },
   };
   await world.status(holder, { containerStatuses: [next] });
-  await world.time.advance(MISSED_RENEWAL_MS);
+  await world.time.advance(MISSED_RENEWAL_MS + CRASH_DELAY_MS);
   expect(revocations(reports)).toEqual([]);
 });
 
@@ -207,7 +218,7 @@ async function crashAndInterceptRevocation(
   });
   await world.time.advance(10);
   if (isObserved) await world.reportTermination(holder);
-  await world.time.advance(MISSED_RENEWAL_MS);
+  await world.time.advance(MISSED_RENEWAL_MS + CRASH_DELAY_MS);
   expect(isDone).toBe(true);
 }
 
@@ -274,16 +285,19 @@ describe("given a node clock that is set back during a container restart, the ne
     await world.time.advance(1_500);
     const { name } = world.sessionOf('holder');
     let renewals = 0;
+    const terminatedAt = holder.host.wall();
+    // The test writes the renewals, with the times of a clock that was set back.
+    world.crash(holder);
     intercept(requests, async (request, send) => {
       if (request.method === 'PUT' && request.path.endsWith(name)) {
         renewals += 1;
-        const renewTime = microTime(holder.host.wall() - 10 + renewals);
+        const renewTime = microTime(terminatedAt - 10 + renewals);
         await world.patchLease(name, { spec: { renewTime } });
       }
       return send();
     });
     await world.reportTermination(holder);
-    await world.time.advance(1_000);
+    await world.time.advance(SOON_MS);
     expect(renewals).toBe(2);
     expect(world.isRevoked(holder)).toBe(false);
     expect(world.lease('invoices')?.spec?.holderIdentity).toBe(name);

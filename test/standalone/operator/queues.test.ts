@@ -3,7 +3,7 @@ import { RevocationQueue } from '../../../src/operator/controllers/sessions/revo
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/responses.ts';
-import { OperatorWorld, revocations, intercept } from './operator-world.ts';
+import { CRASH_DELAY_MS, OperatorWorld, revocations, intercept } from './operator-world.ts';
 
 const SOON_MS = 1_000;
 const BURST = 100;
@@ -46,7 +46,7 @@ describe(
       const { reports, lead } = world.operator();
       await end();
       lead();
-      await world.time.settled(waits, SOON_MS);
+      await world.time.settled(waits, CRASH_DELAY_MS + SOON_MS);
       await world.time.advance(10_000);
       const order = revocations(reports).map(({ proof }) => proof?.pod);
       expect(order).toHaveLength(MANY);
@@ -59,7 +59,7 @@ describe(
       const { reports } = world.leader();
       await world.time.advance(SOON_MS);
       await end();
-      await world.time.advance(0);
+      await world.time.advance(CRASH_DELAY_MS);
       expect(revocations(reports)).toHaveLength(BURST);
       await world.time.advance(1_000);
       expect(revocations(reports)).toHaveLength(BURST + PER_SECOND);
@@ -158,7 +158,10 @@ it('a revocation that the guard policy denies is retried later, and does not blo
   for (const pod of pods) world.crash(pod);
   for (const pod of pods) await world.reportTermination(pod);
   const [guarded, free] = waits;
-  await world.time.settled(free ?? Promise.reject(new Error('there are two')), 100);
+  await world.time.settled(
+    free ?? Promise.reject(new Error('there are two')),
+    CRASH_DELAY_MS + 100,
+  );
   // Each retry is denied again. The work queue backs off, so only a few retries happen in two seconds.
   await world.time.advance(2_000);
   expect(refusals).toBeLessThan(6);

@@ -2,13 +2,19 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/responses.ts';
-import { OperatorWorld, electionLease, intercept, type TestPod } from './operator-world.ts';
+import {
+  CRASH_DELAY_MS,
+  OperatorWorld,
+  electionLease,
+  intercept,
+  type TestPod,
+} from './operator-world.ts';
 
 /**
  * A timeout far below the lease duration of 15 s. The Lease cannot expire this quickly. So if a candidate takes over
  * within this time, the operator must have released the Lease.
  */
-const SOON_MS = 3_000;
+const SOON_MS = CRASH_DELAY_MS + 3_000;
 const OPTED_IN = { 'leasehold.dev/reclaim': 'enabled' };
 
 let world: OperatorWorld;
@@ -115,7 +121,7 @@ describe('the Lease of a leader whose container has terminated', () => {
     world.leader();
     // The operator started after the container terminated. So the operator first waits until the last renewal is older
     // than 40 % of the lease duration. This step therefore needs a longer timeout.
-    await world.time.settled(next, 10_000);
+    await world.time.settled(next, 10_000 + CRASH_DELAY_MS);
   });
 
   it('is released only once if two operators lead at the same time', async () => {
@@ -228,7 +234,7 @@ it('the operator does not change an election Lease that is recreated between its
     return send();
   });
   await world.die(leader);
-  await world.time.advance(3_000);
+  await world.time.advance(SOON_MS);
   expect(writes).toBe(1);
   expect(world.lease('controller')?.spec?.holderIdentity).toMatch(/^leader_/);
   expect(reports.filter(({ type }) => type === 'released')).toEqual([]);

@@ -118,7 +118,7 @@ describe('a process whose session was deleted', () => {
     const { signal } = new AbortController();
     const claim = new Claim(
       { lock: LOCK, mode: 'write', acquire: acquireIt },
-      { clock: a.host, ttlMs: TTL },
+      { clock: a.host, ttlMs: TTL, crashDelayMs: undefined },
       signal,
     );
     await time.settled(claim.granted(60_000, signal));

@@ -39,20 +39,20 @@ describe.each(['/locks/x', '/servers/orders/locks/x', '/elections/x'])(
   (base) => {
     beforeEach(() => void cluster.server('orders'));
 
-    test('releases its hold at once, also after a retry and a renewal', async () => {
+    test('releases its hold after 3 s, also after a retry and a renewal', async () => {
       await a.request(`POST ${base}?id=a`, 'p');
       await a.request(`POST ${base}?id=a`, 'p');
       expect(await a.request(`PUT ${base}/a`)).toMatchObject({ status: 200 });
       close('p');
-      expect(await takeoverSeconds(base)).toBe(0);
+      expect(await takeoverSeconds(base)).toBe(3);
       expect(await a.request(`PUT ${base}/a`)).toMatchObject({ status: 410, code: 'LOST' });
     });
 
-    test('lets another process of the same Pod take over at once', async () => {
+    test('lets another process of the same Pod take over after 3 s', async () => {
       await a.request(`POST ${base}`, 'p');
       const waiting = a.send(`POST ${base}`, undefined, { processId: 'q' });
       close('p');
-      expect(await cluster.settled(waiting)).toMatchObject({ status: 200, waited: 0 });
+      expect(await cluster.settled(waiting)).toMatchObject({ status: 200, waited: 3 });
     });
 
     test('ends its wait, and leaves the hold of another process', async () => {
@@ -71,21 +71,60 @@ test('the run of an ended process fails, so that another Pod can retry it', asyn
   const start = 'POST /jobs/x?every=24h&atMost=1h&retries=1';
   await a.request(start, 'p');
   close('p');
-  await cluster.advance(100);
+  await cluster.advance(2_900);
+  expect(await b.request(start)).toMatchObject({ status: 423 });
+  await cluster.advance(200);
   expect(await b.request(start)).toMatchObject({ status: 200, tryNumber: 2 });
 });
 
-test('the lock of an ended process stays taken for its lockDelay', async () => {
+test('the lock of an ended process stays taken for 3 s and its lockDelay', async () => {
   await a.request('POST /locks/x?lockDelay=7s', 'p');
   close('p');
-  expect(await takeoverSeconds()).toBe(7);
+  expect(await takeoverSeconds()).toBe(10);
 });
 
-test('a sidecar that shuts down does not wait for an ended process', async () => {
+test.each([
+  { base: '/locks/x', query: '', ttl: '15s', crashDelay: 0, seconds: 0 },
+  { base: '/elections/x', query: '', ttl: '15s', crashDelay: 0, seconds: 0 },
+  { base: '/locks/x', query: '?lockDelay=7s', ttl: '15s', crashDelay: 0, seconds: 7 },
+  { base: '/locks/x', query: '', ttl: '5s', crashDelay: '3s', seconds: 1 },
+  { base: '/elections/x', query: '', ttl: '5s', crashDelay: '3s', seconds: 3 },
+])(
+  'with --ttl $ttl and --crash-delay $crashDelay, $base$query passes on after $seconds s',
+  async ({ base, query, ttl, crashDelay, seconds }) => {
+    a = new SidecarPod(cluster, 'c', ttl, crashDelay);
+    await register('p');
+    await a.request(`POST ${base}${query}`, 'p');
+    close('p');
+    expect(await takeoverSeconds(base)).toBe(seconds);
+  },
+);
+
+test.each([
+  ['/locks/x', '', 3],
+  ['/locks/x', '&lockDelay=7s', 10],
+  ['/servers/orders/locks/x', '', 3],
+])(
+  'a release of %s%s with outcome=crashed takes effect after %i s',
+  async (base, query, seconds) => {
+    cluster.server('orders');
+    const id = 'a'.repeat(16);
+    await a.request(`POST ${base}?id=${id}${query}`);
+    const release = `DELETE ${base}/${id}?outcome=crashed`;
+    expect([await a.request(release), await a.request(release)]).toMatchObject([
+      { status: 200 },
+      { status: 200 },
+    ]);
+    expect(await a.request(`PUT ${base}/${id}`)).toMatchObject({ status: 410 });
+    expect(await takeoverSeconds(base)).toBe(seconds);
+  },
+);
+
+test('a sidecar that shuts down waits only 3 s for an ended process', async () => {
   await a.request('POST /locks/x', 'p');
   const closing = a.sidecar.close();
   close('p');
-  expect(await takeoverSeconds()).toBe(0);
+  expect(await takeoverSeconds()).toBe(3);
   await closing;
 });
 

@@ -66,7 +66,7 @@ describe('a request to the sidecar', () => {
       'x'.repeat(1_024),
     ]) {
       const url = `/locks/${encodeURIComponent(name)}/${ID}`;
-      expect(valuesOf('DELETE', url)).toEqual({ name, id: ID });
+      expect(valuesOf('DELETE', url)).toEqual({ name, id: ID, outcome: 'done' });
     }
   });
 

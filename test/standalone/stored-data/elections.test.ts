@@ -40,3 +40,18 @@ it('a stored term is known to follow one of the Java client', async () => {
   const world = await RestoredWorld.open('after-java');
   expect(hasJavaCandidates(must(world.lease('leader')))).toBe(true);
 });
+
+it('the operator honours a stored crashDelay of 0, for a term and for a lock', async () => {
+  const world = await RestoredWorld.open('crash-delay');
+  await world.operate();
+  const { uid = '' } = must(world.handler.store.get('pods', 'default/old')).metadata;
+  const pod = { ...world.process('old', uid, 'main'), startedAt: wallTimeOf(world.time) - 10_000 };
+  await world.time.advance(2_000);
+  await world.die(pod);
+  const [[term, held], seconds] = await world.timed(
+    Promise.all([world.client.election('leader').acquire(), world.client.lock('x').acquire()]),
+  );
+  expect(seconds).toBeLessThan(1);
+  expect(term.fence).toBeGreaterThan(world.storedToken('term'));
+  expect(held.fence).toBeGreaterThan(world.storedToken('x'));
+});

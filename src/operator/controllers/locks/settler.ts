@@ -34,6 +34,8 @@ interface Death {
   readonly proof: Proof | NodeShutdown | undefined;
   /** When the operator learned of the death, by its own clock. */
   readonly reportedAt: number;
+  /** How long after `reportedAt` the session may be revoked. */
+  readonly crashDelayMs: number;
   /**
    * Whether the session is already revoked or deleted. While this is false, the session gets no new locks, but keeps
    * those that it holds.
@@ -68,7 +70,7 @@ export class Settler {
   }
 
   /** Records that the session is about to be revoked. It gets no new locks, but keeps those that it holds. */
-  markDying(session: SessionRef, proof: Proof | NodeShutdown | undefined): Death {
+  markDying(session: SessionRef, proof: Proof | NodeShutdown | undefined, crashDelayMs = 0): Death {
     const key = sessionKey(session);
     const known = this.#dead.get(key);
     if (known) return known;
@@ -77,6 +79,7 @@ export class Settler {
       session,
       proof,
       reportedAt,
+      crashDelayMs,
       isFinal: false,
       finalSince: reportedAt,
       reportedHolds: new Set<string>(),
@@ -219,7 +222,7 @@ export class Settler {
       session: death?.session,
       proof: death?.proof,
       held,
-      lockDelayMs: Math.max(...entries.map(lockDelayOf)),
+      delayMs: (death?.crashDelayMs ?? 0) + Math.max(...entries.map(lockDelayOf)),
       tookMs: death ? clock.now() - death.reportedAt : 0,
     });
   }

@@ -1,5 +1,13 @@
 import { revokeIf } from '../../../session/revoke.ts';
-import { POD_UID_LABEL, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { chosenCrashDelayOf, crashDelayFor } from '../../../protocol/crash-delay.ts';
+import {
+  POD_UID_LABEL,
+  ROLE_LABEL,
+  SECRET_ANNOTATION,
+  type Lease,
+} from '../../../protocol/lease.ts';
+import { isSessionRevoked } from '../../../protocol/session-lease.ts';
+import { pause } from '../../../util/clock.ts';
 import type { SessionRef } from '../../cache/lock-store.ts';
 import type { ObservedPod } from '../../../protocol/observed-pod.ts';
 import { failFastContext, listLeases, type Context } from '../../context.ts';
@@ -31,6 +39,17 @@ interface DeadSession extends Suspect {
    * requires that the session has missed a renewal.
    */
   readonly isObserved: boolean;
+  readonly crashDelayMs: number;
+}
+
+/**
+ * Returns how long to wait before the revocation. A lock server counts the crash delay of its clients itself: it needs
+ * to see the revocation, and Kubernetes may delete the session with its Pod during the delay.
+ */
+function crashDelayOf(session: Lease, ttlMs: number): number {
+  const isOfServerClient = session.metadata.annotations?.[SECRET_ANNOTATION] !== undefined;
+  if (isOfServerClient || isSessionRevoked(session)) return 0;
+  return crashDelayFor(ttlMs, chosenCrashDelayOf(session));
 }
 
 /**
@@ -84,7 +103,8 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
   }
 
   /**
-   * Queues these sessions for revocation, and then removes them from their locks. Requires {@link run} to be running.
+   * Queues these sessions for revocation after their crash delay, and then removes them from their locks. Requires
+   * {@link run} to be running.
    *
    * @returns the sessions that could not be revoked, or could not be removed from their locks
    */
@@ -92,10 +112,28 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
     // Stop if this replica is no longer the leader. The next leader starts by listing all sessions, and so finds these
     // sessions again.
     if (signal.aborted) return [];
-    const { lockStore, settler } = this.#context;
+    const { clock, settler } = this.#context;
+    const now = clock.now();
     // Mark the sessions as dying now. The operator then grants no lock to these sessions while their revocation is
-    // queued.
-    for (const { session, proof } of deadSessions) settler.markDying(session, proof);
+    // pending. Sessions with the same delay enter the queue together, so that it can order them.
+    const byDelay = Map.groupBy(deadSessions, ({ session, proof, crashDelayMs }) => {
+      const { reportedAt } = settler.markDying(session, proof, crashDelayMs);
+      return Math.max(0, crashDelayMs - Math.max(0, now - reportedAt));
+    });
+    const failed = await Promise.all(
+      Array.from(byDelay, ([delayMs, due]) => this.#reclaimAfter(delayMs, due, signal)),
+    );
+    return failed.flat();
+  }
+
+  async #reclaimAfter(
+    delayMs: number,
+    deadSessions: readonly DeadSession[],
+    signal: AbortSignal,
+  ): Promise<DeadSession[]> {
+    const { clock, lockStore } = this.#context;
+    if (delayMs > 0) await pause(clock, delayMs, signal);
+    if (signal.aborted) return [];
     const results = await Promise.all(
       deadSessions.map((dead) =>
         this.#revocations.add({
@@ -202,7 +240,9 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
       const statedTtl = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
       const ttl = Math.max(statedTtl, lockStore.longestTtl(session));
       const verdict = verdictOn(pod, lease, { serverTime, ttl });
-      if (verdict?.kind === 'dead') deadSessions.push({ ...verdict, lease, session, pod });
+      const crashDelayMs = crashDelayOf(lease, ttl);
+      if (verdict?.kind === 'dead')
+        deadSessions.push({ ...verdict, lease, session, pod, crashDelayMs });
       else if (verdict?.kind === 'early') this.#queue.addAfter(pod, verdict.wait);
       else if (verdict) report(doubtAbout(lease, verdict.why, verdict.proof));
     }

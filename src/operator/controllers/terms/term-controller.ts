@@ -1,9 +1,11 @@
 import { collect } from '../../../kube/informer/collection.ts';
 import { compareAndSwap } from '../../../kube/lease/compare-and-swap.ts';
+import { crashDelayFor } from '../../../protocol/crash-delay.ts';
 import { isFree, released } from '../../../protocol/election-lease.ts';
 import { leaderPodOf } from '../../../protocol/leader-pod.ts';
 import { ENABLED, microTime, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { isAborted } from '../../../util/abort.ts';
+import { pause } from '../../../util/clock.ts';
 import { observedPod } from '../../../protocol/observed-pod.ts';
 import type { NamespacedName } from '../../cache/store.ts';
 import { bodyOf, failFastContext, listLeases, type Context } from '../../context.ts';
@@ -44,6 +46,8 @@ export class TermController implements Controller<string> {
   /** Namespaces in which a container has terminated. */
   readonly #queue: WorkQueue<string>;
   readonly #only: OwnElection | undefined;
+  /** The releases that have not finished, by Lease and container. */
+  readonly #releasing = new Map<string, Promise<boolean>>();
 
   /** @param only - restricts the controller to this election, and to the time in which this replica is a standby */
   constructor(context: Context, only?: OwnElection) {
@@ -65,20 +69,25 @@ export class TermController implements Controller<string> {
     await this.#queue.run(signal, async ([namespace = '']) => {
       await this.#rate.wait(signal);
       if (signal.aborted) return;
-      this.#queue.done(namespace, await this.reconcile(namespace, signal));
+      const releases = await this.reconcile(namespace, signal);
+      // Free the worker during the crash delay, because another leader of the namespace may die meanwhile.
+      void Promise.all(releases ?? []).then((results) =>
+        this.#queue.done(namespace, releases !== undefined && results.every(Boolean)),
+      );
     });
+    await Promise.all(this.#releasing.values());
   }
 
   /**
-   * Releases the Leases of all dead leaders in the namespace.
+   * Starts to release the Leases of all dead leaders in the namespace, each after its crash delay.
    *
-   * @returns false if a request failed and the namespace must be retried
+   * @returns whether each release succeeds; undefined if a read failed
    */
-  async reconcile(namespace: string, signal: AbortSignal): Promise<boolean> {
+  async reconcile(namespace: string, signal: AbortSignal): Promise<Promise<boolean>[] | undefined> {
     const { clock, pods, report } = this.#context;
     const startedAt = clock.now();
     const policy = await readReclaimPolicy(this.#context, namespace, signal);
-    if (policy === undefined) return false;
+    if (policy === undefined) return undefined;
     const isInScope = ({ metadata }: Lease): boolean =>
       !this.#only || this.#only.name === metadata.name;
     const listed = await listLeases(
@@ -88,7 +97,7 @@ export class TermController implements Controller<string> {
       (lease) => (isInScope(lease) && isReclaimable(lease, policy) ? lease : undefined),
       signal,
     );
-    if (!listed) return false;
+    if (!listed) return undefined;
     const known = pods.known(namespace);
     const ended: DeadLeader[] = [];
     for (const lease of listed.leases) {
@@ -99,27 +108,48 @@ export class TermController implements Controller<string> {
     }
     const areAllNamed = ended.every(({ lease }) => leaderPodOf(lease) !== undefined);
     const fresh = areAllNamed ? known : await this.#podsIn(namespace, signal);
-    if (!fresh) return false;
-    let isDone = true;
-    for (const { lease, proof } of ended) {
-      // Check again with the freshly listed Pods: the leader's identity may also match a Pod that was not in the cache
-      // yet.
-      if (!isProven(proof, this.#verdict(lease, fresh, policy, listed.serverTime))) continue;
-      await this.#rate.wait(signal);
-      if (isAborted(signal)) return false;
-      const { name, uid = '' } = lease.metadata;
-      try {
-        const isReleased = await this.#release({ lease, proof }, fresh, policy);
+    if (!fresh) return undefined;
+    // Check again with the freshly listed Pods: the leader's identity may also match a Pod that was not in the cache
+    // yet.
+    const proven = ended.filter(({ lease, proof }) =>
+      isProven(proof, this.#verdict(lease, fresh, policy, listed.serverTime)),
+    );
+    return proven.map((dead) => {
+      const key = `${dead.lease.metadata.uid ?? ''} ${dead.proof.containerID}`;
+      const releasing =
+        this.#releasing.get(key) ??
+        this.#releaseAfterDelay(dead, { known: fresh, policy, startedAt }, signal).finally(() =>
+          this.#releasing.delete(key),
+        );
+      this.#releasing.set(key, releasing);
+      return releasing;
+    });
+  }
+
+  /** @returns false if the release must be retried */
+  async #releaseAfterDelay(
+    dead: DeadLeader,
+    { known, policy, startedAt }: { known: KnownPods; policy: ReclaimPolicy; startedAt: number },
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { clock, report } = this.#context;
+    const { lease, proof } = dead;
+    const { name, namespace = '', uid = '' } = lease.metadata;
+    const ttlMs = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
+    const delayMs = crashDelayFor(ttlMs, leaderPodOf(lease)?.crashDelayMs);
+    if (delayMs > 0) await pause(clock, delayMs, signal);
+    await this.#rate.wait(signal);
+    if (isAborted(signal)) return false;
+    try {
+      if (await this.#release(dead, known, policy)) {
         const tookMs = clock.now() - startedAt;
-        if (isReleased) {
-          report({ type: 'released', namespace, lease: name, leaseUid: uid, proof, tookMs });
-        }
-      } catch (error) {
-        report({ type: 'failed', what: `release Lease ${name} in namespace ${namespace}`, error });
-        isDone = false;
+        report({ type: 'released', namespace, lease: name, leaseUid: uid, proof, tookMs });
       }
+      return true;
+    } catch (error) {
+      report({ type: 'failed', what: `release Lease ${name} in namespace ${namespace}`, error });
+      return false;
     }
-    return isDone;
   }
 
   #verdict(

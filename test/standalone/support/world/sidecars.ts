@@ -4,6 +4,7 @@ import { readRequest } from '../../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../../src/sidecar/sidecar.ts';
 import type { TestCluster } from '../../../../src/testing/test-cluster.ts';
 import type { TestProcess } from '../../../../src/testing/test-process.ts';
+import type { Duration } from '../../../../src/util/duration.ts';
 
 /** The status of a response, and the fields of its body. */
 export interface SidecarResponse {
@@ -27,9 +28,9 @@ export class SidecarPod {
   readonly log: string[] = [];
   readonly #cluster: TestCluster;
 
-  constructor(cluster: TestCluster, name: string, ttl = '15s') {
+  constructor(cluster: TestCluster, name: string, ttl = '15s', crashDelay: Duration = '3s') {
     this.#cluster = cluster;
-    this.process = cluster.process(name, { ttl });
+    this.process = cluster.process(name, { ttl, crashDelay });
     this.sidecar = new Sidecar(this.process.leasehold, (line) => this.log.push(line));
   }
 

@@ -48,8 +48,8 @@ export const sidecar: Rules = {
     rule: 'releases its holds after their lock-delay',
     without: 'Writes of the ended process can arrive under the next holder.',
     file: 'src/sidecar/claim.ts',
-    find: "('LOST', message), this.#lockDelayMs)",
-    replace: "('LOST', message))",
+    find: 'this.#crashDelayMs + this.#lockDelayMs',
+    replace: 'this.#crashDelayMs',
     shownBy: PROCESSES,
   },
   'sidecar-ignores-hold': {
