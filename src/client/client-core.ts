@@ -149,7 +149,6 @@ export class ClientCore {
       container: identity.container,
       podUid: identity.owner?.uid,
       isTermWatched: sessionSettings.isWatched,
-      hasVirtualTime: settings.untilTimeStops !== undefined,
     });
     this.groups = new Groups(context);
     this.shards = new AllShards(context);

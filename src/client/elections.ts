@@ -11,7 +11,6 @@ import type { TaskTracker } from '../callbacks/task-tracker.ts';
 import { Election } from '../primitives/election/election.ts';
 import {
   electionSettings,
-  warnIfMeantAsSeconds,
   type ElectionOptions,
   type ElectionSettings,
 } from '../primitives/election/options.ts';
@@ -33,8 +32,6 @@ interface ElectionsContext {
   readonly podUid: string | undefined;
   readonly isTermWatched: boolean;
   readonly crashDelayMs: number | undefined;
-  /** In a `TestCluster`, short durations put no load on a real API server. */
-  readonly hasVirtualTime: boolean;
 }
 
 interface CachedElection {
@@ -71,7 +68,6 @@ export class Elections {
         throw conflictingOptionsError(name, conflicting);
       known.settings = settings;
     }
-    if (!this.#context.hasVirtualTime) warnIfMeantAsSeconds(options);
     known.hasOptions ||= given.length > 0;
     return known.election;
   }

@@ -61,7 +61,12 @@ function cronTicks(expression: string, timeZone: string): Ticks {
 function parse(expression: string, timeZone: string): Cron {
   try {
     // Without a callback, `Cron` only parses the expression and starts no timer.
-    return new Cron(expression, { timezone: timeZone, mode: '5-or-6-parts' });
+    return new Cron(expression, {
+      timezone: timeZone,
+      mode: '5-or-6-parts',
+      // Otherwise a clock change skips or repeats a time in a list or range, such as `0 2,14 * * *`.
+      fixedTimeRule: 'no-wildcard',
+    });
   } catch (cause) {
     const why = textOf(cause);
     const remedy =

@@ -10,7 +10,10 @@ import type { Owner } from './processes.ts';
 /** How long a client program keeps its place in the queue after its HTTP connection breaks. */
 const RECONNECT_GRACE_MS = 5_000;
 
-const UNDELIVERED = new Error('the client disconnected before the sidecar could send the response');
+const UNDELIVERED = new LeaseholdError(
+  'ABORTED',
+  'the client disconnected before the sidecar could send the response',
+);
 
 /** A lock, an election term or a job run that the library has granted. */
 export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'releaseRequested'> {

@@ -185,8 +185,7 @@ export class Sidecar implements Handler {
     { id, name, outcome, error }: FinishParams,
   ): Promise<HttpResponse> {
     if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
-    const failure =
-      outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
+    const failure = outcome === 'failed' ? reportedFailure(error) : undefined;
     const loss = await (outcome === 'crashed'
       ? this.#claims.releaseAfterCrash(id, subject)
       : this.#claims.release(id, subject, failure));
@@ -248,4 +247,10 @@ function holdOf(hold: Duration): number {
 /** Converts milliseconds to seconds. Rounds down, so that a response never guarantees a lock for too long. */
 function seconds(ms: number): number {
   return Math.floor(ms) / 1_000;
+}
+
+/** The log gets the whole text. A job stores it only if it has the form of an error's name. */
+function reportedFailure(text: string | undefined): Error {
+  if (text === undefined) return new Error('the program has reported a failure');
+  return Object.assign(new Error(text), { name: text });
 }

@@ -102,6 +102,7 @@ export function electionSettings(
   options: ElectionOptions,
   defaultIdentity: string,
 ): ElectionSettings {
+  checkUnits(options);
   const times = electionTimes(options);
   const policy = policyOf(options, times.leaseDuration);
   const { identity = defaultIdentity, leaderLabel = false } = options;
@@ -168,17 +169,18 @@ export function electionTimes(options: Pick<ElectionOptions, 'ttl' | (typeof TIM
 /** A smaller number without a unit was probably meant as seconds, in which other libraries count. */
 const MIN_PLAUSIBLE_MS = 50;
 
-export function warnIfMeantAsSeconds(options: ElectionOptions): void {
-  const suspects = (['renewDeadline', 'retryPeriod'] as const).filter((name) => {
+function checkUnits(options: ElectionOptions): void {
+  const suspects = (
+    ['renewDeadline', 'retryPeriod', 'preemptAfter', 'standFor', 'healthTimeout'] as const
+  ).filter((name) => {
     const value = options[name];
-    return typeof value === 'number' && value < MIN_PLAUSIBLE_MS;
+    return typeof value === 'number' && value > 0 && value < MIN_PLAUSIBLE_MS;
   });
   if (suspects.length === 0) return;
   const withUnit = (unit: string): string =>
     suspects.map((name) => `${name}: '${String(options[name])}${unit}'`).join(', ');
-  warnOnce(
-    'an election renews many times a second, because numbers are milliseconds',
-    () => `: for seconds, write { ${withUnit('s')} }, and otherwise { ${withUnit('ms')} }`,
+  throw invalid(
+    `numbers are milliseconds, and one below ${String(MIN_PLAUSIBLE_MS)} needs a unit: for seconds, write { ${withUnit('s')} }, and otherwise { ${withUnit('ms')} }`,
   );
 }
 

@@ -1,18 +1,10 @@
 import { hasAmbiguousWeekdays, kubernetesEquivalent } from '../../protocol/cron-dialects.ts';
 import { springDifference } from '../../protocol/spring-cron.ts';
 import { checkedZone } from '../../protocol/ticks.ts';
-import { processWarning } from '../../util/warn-once.ts';
 
-/** Omits the names of the jobs, so that many jobs with one schedule cause one warning. */
-const warned = new Set<string>();
-
-/** Warns once about a valid schedule that may not mean what its author expects. */
-export function warnIfAmbiguous(job: string, cron: string, timeZone = 'UTC'): void {
-  for (const warning of [cronAmbiguity(cron), zoneAmbiguity(timeZone)]) {
-    if (warning === undefined || warned.has(warning)) continue;
-    warned.add(warning);
-    processWarning(`job ${job}: ${warning}`);
-  }
+/** Explains how a valid schedule may mean other times than its author expects, and what to write instead. */
+export function ambiguityOf(cron: string, timeZone = 'UTC'): string | undefined {
+  return cronAmbiguity(cron) ?? zoneAmbiguity(timeZone);
 }
 
 function cronAmbiguity(cron: string): string | undefined {
@@ -31,5 +23,5 @@ function cronAmbiguity(cron: string): string | undefined {
 /** `Intl` accepts abbreviations, but often for another place: BST is Bangladesh, and EST has no summer time. */
 function zoneAmbiguity(timeZone: string): string | undefined {
   if (!/^(?!UTC|GMT)[A-Z]{3}$/i.test(timeZone)) return undefined;
-  return `timeZone ${JSON.stringify(timeZone)} is an abbreviation, and is read as ${checkedZone(timeZone)}: write the IANA name of the zone that you mean, in the form Area/City`;
+  return `timeZone ${JSON.stringify(timeZone)} is an abbreviation, which would be read as ${checkedZone(timeZone)}: write the IANA name of the zone that you mean, in the form Area/City`;
 }

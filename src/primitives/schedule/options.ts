@@ -1,13 +1,13 @@
 import { foreignCron } from '../../protocol/cron-dialects.ts';
-import { secondsHint, milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
+import { milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
 import { invalid } from '../../util/errors.ts';
 import type { Plan } from '../../protocol/schedule.ts';
 import { standardCron } from '../../protocol/spring-cron.ts';
 import { ticksOf, type Ticks } from '../../protocol/ticks.ts';
 import { kindOf, numberText } from '../../util/arguments.ts';
-import { warnIfAmbiguous } from './ambiguities.ts';
+import { ambiguityOf } from './ambiguities.ts';
 
-/** When a job runs, and for how long. Give either `every` or `cron`. */
+/** When a job runs, and for how long. Give either `every` or `cron`. A duration that is a number must be a multiple of 1,000 ms. */
 export interface JobOptions {
   /**
    * The interval between runs: at least 1 s. Runs are due at multiples of the interval since the Unix epoch, so `'1h'`
@@ -73,15 +73,17 @@ export function planOf(
   if (mistake !== undefined) fail(mistake);
   // Validate at run time, because JavaScript callers have no type checks.
   if (!['skip', 'last'].includes(catchUp)) fail(`catchUp must be 'skip' or 'last'`);
+  for (const option of ['every', 'atMost', 'atLeast', 'backoff'] as const) {
+    const mistake = unitMistake(options[option]);
+    if (mistake !== undefined) fail(`${option} is ${mistake}`);
+  }
   const every = options.every === undefined ? undefined : milliseconds(options.every, 'every');
   if (every !== undefined && (every < MIN_DURATION_MS || !Number.isInteger(every))) {
-    const hint = secondsHint(options.every) ?? "give '1s' or more, in whole milliseconds";
-    fail(`every is ${textOfDuration(options.every)}: ${hint}`);
+    fail(`every is ${textOfDuration(options.every)}: give '1s' or more, in whole milliseconds`);
   }
   const atMost = Math.ceil(milliseconds(options.atMost, 'atMost'));
   if (atMost < MIN_DURATION_MS || atMost > MAX_RUN_MS) {
-    const hint = secondsHint(options.atMost) ?? "give '1s' to '168h'";
-    fail(`atMost is ${textOfDuration(options.atMost)}: ${hint}`);
+    fail(`atMost is ${textOfDuration(options.atMost)}: give '1s' to '168h'`);
   }
   const atLeast = Math.ceil(milliseconds(options.atLeast ?? 0, 'atLeast'));
   if (!Number.isInteger(retries) || retries < 0 || retries > MAX_RETRIES) {
@@ -101,6 +103,8 @@ export function planOf(
     backoff,
   };
   const ticks = ticksOf(plan);
+  const ambiguity = cron === undefined ? undefined : ambiguityOf(cron, timeZone);
+  if (ambiguity !== undefined) fail(ambiguity);
   const shortest = shortestGap(ticks, now);
   if (shortest === undefined) fail(`cron ${JSON.stringify(cron)} never matches a date`);
   else if (atLeast >= shortest) {
@@ -114,8 +118,14 @@ export function planOf(
       `backoff is ${String(backoff)} ms, but a retry has to start within ${String(retryWindow)} ms, before ${retryWindow === atMost ? 'atMost is over' : 'the next scheduled run'}: shorten backoff`,
     );
   }
-  if (cron !== undefined) warnIfAmbiguous(name, cron, timeZone);
   return { plan, ticks };
+}
+
+/** Other schedulers count in seconds, so a number such as 3600 is more likely an hour than 3.6 s. */
+function unitMistake(duration: Duration | undefined): string | undefined {
+  if (typeof duration !== 'number' || !(duration % 1_000 > 0)) return undefined;
+  const text = String(duration);
+  return `${text}: numbers are milliseconds. For seconds, write '${text}s', and otherwise '${text}ms'`;
 }
 
 /** Explains the mistakes for which the error of the cron parser would mislead. */

@@ -1,13 +1,11 @@
 import { textOf, unlessThrown } from '../../util/errors.ts';
 import { writeOutcome, type ScheduleTarget } from './target.ts';
 import type { StartedRun } from './begin.ts';
+import { errorSummary } from './error-summary.ts';
 import { LiveRun, type RunEnd, type ScheduledRun } from './live-run.ts';
 import { isDue, nextTry } from '../../protocol/pending-run.ts';
 import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
 import { withEnd } from '../../protocol/schedule-writes.ts';
-
-/** The maximum length of an error message stored in the record. Logs have the full message. */
-const MAX_MESSAGE_LENGTH = 512;
 
 type Retrying = <T>(write: () => Promise<T>) => Promise<T | undefined>;
 
@@ -38,7 +36,7 @@ export async function perform<T>(
     ...startOf(run),
     ended: target.clock.now(),
     outcome: end.outcome,
-    message: end.isComplete ? undefined : messageOf(end.error),
+    message: end.isComplete ? undefined : errorSummary(end.error),
   };
   let confirmed = false;
   try {
@@ -104,9 +102,4 @@ async function finish(
       attempt.abandon('the end of the run could not be recorded in the Lease');
     else attempt.gone();
   }
-}
-
-function messageOf(error: unknown): string | undefined {
-  const text = textOf(error);
-  return text === '' ? undefined : text.slice(0, MAX_MESSAGE_LENGTH);
 }

@@ -64,7 +64,7 @@ test(
     expect(described).toMatchObject({ code: 0 });
     expect(described.output).toMatch(/^Schedule +failing$/m);
     expect(described.output).toMatch(/^When +every 1s$/m);
-    expect(described.output).toMatch(/^Last run +failed: no paper$/m);
+    expect(described.output).toMatch(/^Last run +failed: Error$/m);
     expect(described.output).toMatch(/^ +Process +a$/m);
     const listed = await fixture().run('ls', '--kind', 'schedule');
     expect(listed.output).toMatch(/^failing +idle +\d\w* ago +failed +a +\d\w*$/m);
@@ -73,7 +73,7 @@ test(
     expect(items.find(({ name }) => name === 'failing')).toMatchObject({
       kind: 'Schedule',
       everySeconds: 1,
-      last: { outcome: 'failed', message: 'no paper', process: 'a' },
+      last: { outcome: 'failed', message: 'Error', process: 'a' },
     });
   },
 );

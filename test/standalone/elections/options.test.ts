@@ -87,4 +87,21 @@ describe('election settings', () => {
   ])('are rejected if invalid: %j', (options) => {
     expect(() => policyOf(options)).toThrow(failure('INVALID_ARGUMENT'));
   });
+
+  it.each<[object, string]>([
+    [{ renewDeadline: 10, retryPeriod: 2 }, "{ renewDeadline: '10s', retryPeriod: '2s' }"],
+    [{ retryPeriod: 49 }, "{ retryPeriod: '49ms' }"],
+    [{ priority: 1, preemptAfter: 30 }, "{ preemptAfter: '30s' }"],
+    [{ standFor: 30 }, "{ standFor: '30s' }"],
+    [{ health: () => true, healthTimeout: 2 }, "{ healthTimeout: '2s' }"],
+  ])('are rejected if a number below 50 has no unit: %j', (options, remedy) => {
+    expect(() => policyOf(options)).toThrow(failure('INVALID_ARGUMENT', remedy));
+  });
+
+  it.each([{ renewDeadline: '10ms', retryPeriod: '2ms' }, { retryPeriod: 50 }, { standFor: 0 }])(
+    'accept short times that cannot mean seconds: %j',
+    (options) => {
+      expect(() => policyOf(options)).not.toThrow();
+    },
+  );
 });

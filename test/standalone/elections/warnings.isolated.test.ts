@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import { untilAborted, type ConnectOptions, type Leadership } from '../../../src/index.ts';
-import { ApiServer, connectToServer, TestCluster } from '../../../src/testing/index.ts';
-import { failure, processWarnings, recordingLogger } from '../support/diagnostics.ts';
+import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { processWarnings, recordingLogger } from '../support/diagnostics.ts';
 import { listen } from '../support/local-server.ts';
 
 type Work = (leadership: Leadership) => unknown;
@@ -83,30 +83,5 @@ describe('a callback that returns while leading', () => {
     const election = (await connected()).election('e', { ...LONG_TERM, retryPeriod: '100ms' });
     for (const work of [() => undefined, addListener, addListener]) await election.run(work);
     expect(warnings).toEqual([expect.stringContaining('await untilAborted(signal)')]);
-  });
-});
-
-describe('the times of an election', () => {
-  const seconds = { renewDeadline: 10, retryPeriod: 2 };
-
-  // One test, because a process warns only once.
-  it('cause one warning if they are valid numbers below 50, except in a TestCluster', async () => {
-    const warnings = processWarnings();
-    const leasehold = await connected();
-    await using cluster = new TestCluster();
-    cluster.process('a').leasehold.election('simulated', seconds);
-    leasehold.election('seconds', { renewDeadline: '10s', retryPeriod: '2s' });
-    leasehold.election('milliseconds', { renewDeadline: '10ms', retryPeriod: '2ms' });
-    leasehold.election('limit', { retryPeriod: 50 });
-    expect(() => leasehold.election('invalid', { renewDeadline: 10 })).toThrow(
-      failure('UNSAFE_CONFIGURATION'),
-    );
-    expect(warnings).toEqual([]);
-
-    leasehold.election('first', seconds);
-    leasehold.election('second', { retryPeriod: 2 });
-    expect(warnings).toEqual([
-      expect.stringContaining("write { renewDeadline: '10s', retryPeriod: '2s' }"),
-    ]);
   });
 });

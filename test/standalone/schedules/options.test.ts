@@ -21,6 +21,11 @@ describe('the options of a job', () => {
     expect(plan({ ...nightly, catchUp: 'last' })).toMatchObject({ ...nightly, atMost: 600_000 });
   });
 
+  it('may be numbers of whole seconds, or shorter with a unit', () => {
+    const times = { every: 60_000, atMost: '1500ms', atLeast: 0, backoff: '30ms' };
+    expect(plan(times)).toMatchObject({ every: 60_000, atMost: 1_500, atLeast: 0, backoff: 30 });
+  });
+
   it.each<[string, object, RegExp]>([
     ['neither every nor cron', { atMost: '1m' }, /exactly one of the options/],
     [
@@ -49,6 +54,14 @@ describe('the options of a job', () => {
       { every: 10, atMost: '1m' },
       /every is 10: numbers are milliseconds. For seconds, write '10s'/,
     ],
+    ['an hour in seconds', { every: 3600, atMost: '1m' }, /write '3600s', and otherwise '3600ms'/],
+    ['an atMost in seconds', { every: '1h', atMost: 1800 }, /atMost is 1800: .* '1800s'/],
+    [
+      'an atLeast in seconds',
+      { every: '1h', atMost: '1m', atLeast: 30 },
+      /atLeast is 30: .* '30s'/,
+    ],
+    ['a backoff in seconds', { every: '1h', atMost: '1m', backoff: 30 }, /backoff is 30: .* '30s'/],
     [
       'an atLeast as long as the interval',
       { every: '1m', atMost: '1m', atLeast: '60s' },

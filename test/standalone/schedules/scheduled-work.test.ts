@@ -8,6 +8,7 @@ import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from '../support/
 import { withRunningJob } from '../support/world/running-job.ts';
 import { SupervisedWorld } from '../support/world/supervised.ts';
 import { World } from '../support/world/world.ts';
+import { LeaseholdError } from '../../../src/util/errors.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
 const HOURLY: JobOptions = { cron: '17 * * * *', atMost: '30s' };
@@ -317,23 +318,36 @@ describe('a process that was paused while others ran the job', () => {
 });
 
 describe('the callback of a job', () => {
+  const SECRET = 'postgres://shop:s3cr3t@db/shop';
+  const NO_ERROR = 'a value that is no Error';
+  const UNREADABLE = { get: () => expect.fail('no paper') };
+
+  it('has the text of its error in the event, and not in the Lease', async () => {
+    const { world, crew } = new World();
+    crew.work = () => Promise.reject(new Error(SECRET));
+    const a = crew.start('a');
+    await crew.ticksAfter(UNTIL_FIRST_MS + 1_000);
+    expect(a.eventsOf('run-failed')).toMatchObject([{ error: SECRET }]);
+    expect(JSON.stringify(world.store.peek('report'))).not.toContain(SECRET);
+  });
+
   it.each([
-    ['a long text', `no paper ${'!'.repeat(2_000)}`, `no paper ${'!'.repeat(503)}`],
-    ['undefined', undefined, 'undefined'],
-    ['a text', 'no paper', 'no paper'],
-    ['a frozen object', Object.freeze({ no: 'paper' }), '[object Object]'],
-    ['an object without toString', Object.create(null), 'cannot be converted to a string'],
-    ['a symbol', Symbol('paper'), 'Symbol(paper)'],
+    ['an error', new TypeError(SECRET), 'TypeError'],
+    ['an error with a code', Object.assign(new Error(SECRET), { code: 'EPIPE' }), 'Error EPIPE'],
+    ['an error with an exit code', Object.assign(new Error(SECRET), { code: 1 }), 'Error 1'],
+    ['text as name and code', Object.assign(new Error(), { name: SECRET, code: SECRET }), 'Error'],
+    ['an error of leasehold', new LeaseholdError('LOST', 'x'.repeat(2_000)), 'x'.repeat(512)],
+    ['undefined', undefined, NO_ERROR],
+    ['a text', SECRET, NO_ERROR],
+    ['a frozen object', Object.freeze({ no: 'paper' }), NO_ERROR],
+    ['an object without toString', Object.create(null), NO_ERROR],
+    ['a symbol', Symbol(SECRET), NO_ERROR],
     [
-      'an error whose message cannot be read',
-      Object.defineProperty(new Error(), 'message', {
-        get: () => {
-          throw new Error('no paper');
-        },
-      }),
-      'cannot be converted to a string',
+      'an error whose message and code cannot be read',
+      Object.defineProperties(new Error(), { message: UNREADABLE, code: UNREADABLE }),
+      'Error',
     ],
-    ['an error whose message is not a string', Object.assign(new Error(), { message: 7 }), '7'],
+    ['an error whose message is not a string', Object.assign(new Error(), { message: 7 }), 'Error'],
   ])(
     'that throws %s is recorded as failed, and the next tick still runs',
     async (_, thrown, message) => {
@@ -347,11 +361,7 @@ describe('the callback of a job', () => {
         '00:18:00',
       ]);
       expect(crew.annotation('run')).toBeUndefined();
-      expect(crew.annotation('last')).toMatchObject({
-        outcome: 'failed',
-        message: expect.stringContaining(message) as string,
-      });
-      expect(String(crew.annotation('last')?.message).length).toBeLessThanOrEqual(512);
+      expect(crew.annotation('last')).toMatchObject({ outcome: 'failed', message });
       expect(a.eventsOf('run-failed')).toHaveLength(2);
     },
   );

@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { planOf } from '../../../src/primitives/schedule/options.ts';
 import { failure } from '../support/diagnostics.ts';
 
@@ -23,23 +23,16 @@ it.each([
   ['0 22-2 * * *', 'write 22-23,0-2'],
   ['0 0/90 * * * *', "every: '90m'"],
   ['0 0 0 L-3 * *', 'write L'],
+  ['0 0 0 1-7 * MON', 'write +MON'],
+  ['0 0 0 * * */2', 'starts on Monday'],
+  ['0 0 0 ? * 2', 'Sunday in Quartz'],
 ])('the cron expression %s is rejected with the remedy %s', (cron, remedy) => {
   expect(() => planned(cron)).toThrow(failure('INVALID_ARGUMENT', remedy));
 });
 
-it.each([
-  ['0 0 0 1-7 * MON', ['write +MON']],
-  ['0 0 0 * * */2', ['starts on Monday']],
-  ['0 0 0 ? * 2', ['Sunday in Quartz']],
-  ['0 0 0 8-14 * +MON', []],
-  ['0 0 0 * * MON,WED,FRI', []],
-  ['0 0 1-7 * MON', []],
-])('the cron expression %s causes these warnings once: %j', (cron, warnings) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  planned(cron);
-  planned(cron);
-  expect(warn.mock.calls).toEqual(
-    warnings.map((text): unknown[] => [expect.stringContaining(text)]),
-  );
-});
+it.each(['0 0 0 8-14 * +MON', '0 0 0 * * MON,WED,FRI', '0 0 1-7 * MON'])(
+  'the cron expression %s is accepted, because Spring agrees or rejects it',
+  (cron) => {
+    expect(planned(cron).plan.cron).toBe(cron);
+  },
+);

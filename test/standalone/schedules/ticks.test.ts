@@ -57,6 +57,25 @@ describe('ticks of a cron expression', () => {
     ]);
   });
 
+  it.each([
+    ['0 2,14 * * *', '03-29', ['01:00', '12:00']],
+    ['0 2,14 * * *', '10-25', ['00:00', '13:00']],
+    ['0,30 2 * * *', '03-29', ['01:00']],
+    ['0,30 2 * * *', '10-25', ['00:00', '00:30']],
+    ['30 2-3 * * *', '03-29', ['01:00', '01:30']],
+    ['30 2-3 * * *', '10-25', ['00:30', '02:30']],
+  ])('fire once for each fixed time of %s on %s, when the clocks change', (line, day, times) => {
+    const ticks = cron(line);
+    const midnight = Date.parse(`2026-${day}T00:00Z`);
+    const expected = times.map((time) => `2026-${day}T${time}`);
+    const from = new Date(midnight - 1).toISOString();
+    expect(between(ticks, from, `2026-${day}T20:00Z`)).toEqual(expected);
+    // A process that looks back at any time finds the same ticks.
+    const latest = Array.from({ length: 80 }, (_, n) => ticks.latest(midnight + n * 900_000) ?? 0);
+    const found = new Set(latest.filter((tick) => tick >= midnight));
+    expect([...found]).toEqual(expected.map((time) => Date.parse(`${time}Z`)));
+  });
+
   it('keep a half-hourly interval across both daylight saving changes', () => {
     const half = cron('*/30 * * * *');
     expect(between(half, '2026-10-25T00:00Z', '2026-10-25T02:00Z')).toHaveLength(4);

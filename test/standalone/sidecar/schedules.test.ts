@@ -64,7 +64,8 @@ describe('a job tick that an application starts through the sidecar', () => {
     await a.request('DELETE /jobs/x/a?outcome=failed&error=disk-full');
     expect(lastRun()).toMatchObject({ outcome: 'failed', message: 'disk-full' });
     expect(await b.request(`${start}&id=b`)).toMatchObject({ status: 200, tryNumber: 2 });
-    await b.request('DELETE /jobs/x/b?outcome=failed');
+    await b.request('DELETE /jobs/x/b?outcome=failed&error=bad+password+s3cr3t');
+    expect(lastRun()).toMatchObject({ outcome: 'failed', message: 'Error' });
     expect(await a.request(start)).toMatchObject({ status: 423 });
   });
 

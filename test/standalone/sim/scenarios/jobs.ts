@@ -40,7 +40,7 @@ export const jobs: Scenario = {
     const options: JobOptions = {
       retries,
       // The backoff is short, so that all retries of a job that fails immediately finish before the next tick.
-      backoff: dice.between(10, 500),
+      backoff: `${String(dice.between(10, 500))}ms`,
       every: EVERY_MS,
       atMost: dice.pick([6_000, 25_000]) ?? 0,
       atLeast: dice.pick([0, 2_000]) ?? 0,
