@@ -1,7 +1,8 @@
 import { unlessThrown } from '../util/errors.ts';
 import { MAX_START_DELAY_MS, nextTry } from '../protocol/pending-run.ts';
-import { isComplete, isPaused, type LastRun, type ScheduleRecord } from '../protocol/schedule.ts';
+import { isComplete, isPaused, type ScheduleRecord } from '../protocol/schedule.ts';
 import { currentPlan } from '../protocol/schedule-change.ts';
+import { endOfLatestRun } from '../protocol/schedule-losses.ts';
 import { ticksOf } from '../protocol/ticks.ts';
 
 /** The fields of a schedule that determine whether its job has a problem. */
@@ -53,20 +54,13 @@ function dueTick(job: Job): number | undefined {
   // Ticks that were skipped during a pause are not run later, so count from the time of the last pause or resume.
   const changed = pausing?.until ?? pausing?.since;
   const begins = latest ? latest.began + (plan?.atLeast ?? 0) : createdAt;
-  const known = [latest?.tick, endOf(run, last), begins, changed, change?.since].filter(
+  // A tick cannot begin during a run, so it is not late before that run has ended.
+  const known = [latest?.tick, endOfLatestRun(job), begins, changed, change?.since].filter(
     (at) => at !== undefined,
   );
   if (!plan || known.length === 0) return undefined;
   // `ticksOf()` throws if a manual edit has made the stored schedule invalid.
   return unlessThrown(() => ticksOf(plan).next(Math.max(...known)));
-}
-
-/**
- * When the latest run ended, or when the current run must end. Ticks before that time are skipped, so they do not count
- * as late.
- */
-function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | undefined {
-  return run ? run.began + run.atMost : (last?.ended ?? last?.began);
 }
 
 /**

@@ -3,11 +3,13 @@ import {
   lastBegan,
   lastTick,
   type LastRun,
+  type MissedTicks,
   type Plan,
   type RunEntry,
   type ScheduleRecord,
   type Try,
 } from './schedule.ts';
+import { missedTicks } from './schedule-losses.ts';
 import type { Ticks } from './ticks.ts';
 
 /**
@@ -35,6 +37,8 @@ export interface PendingRun extends Try {
   readonly until: number;
   /** The time by which the run must end, even if its `atMost` has not passed yet. */
   readonly ends: number;
+  /** The earlier ticks that can no longer begin once this run has. */
+  readonly missed?: MissedTicks | undefined;
 }
 
 /** Whether it is neither too early nor too late for the run, and no later tick is due. */
@@ -72,6 +76,18 @@ export function firstTry(
     until: plan.catchUp === 'skip' ? tick + maxStartDelay(record) : Infinity,
     ends: Infinity,
   };
+}
+
+/** Like {@link firstTry}, for a process that follows the schedule itself, and so accounts for every tick. */
+export function scheduledRun(
+  record: ScheduleRecord,
+  { plan, ticks }: { readonly plan: Plan; readonly ticks: Ticks },
+  tick: number,
+  now: number,
+): PendingRun | undefined {
+  if (tick <= (record.missed?.last ?? -Infinity)) return undefined;
+  const first = firstTry(record, plan, tick, now);
+  return first && { ...first, missed: missedTicks(record, ticks, tick - 1) };
 }
 
 /**

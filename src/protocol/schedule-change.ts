@@ -11,11 +11,15 @@ export function changeAtStart(
   timing: Timing,
   now: number,
 ): ScheduleChange | undefined {
-  const { plan, change, pausing, createdAt = now } = record;
+  const { plan, change, pausing, missed, createdAt = now } = record;
   if (!plan || record.isNewer || (change && isSameTiming(change.timing, timing))) return change;
   // After a rollback to the schedule of the latest run, all ticks since that run count again.
   if (isSameTiming(plan, timing)) return undefined;
-  const handled = Math.max(change?.since ?? lastTick(record) ?? createdAt, pausing?.until ?? 0);
+  const handled = Math.max(
+    change?.since ?? lastTick(record) ?? createdAt,
+    pausing?.until ?? 0,
+    missed?.last ?? 0,
+  );
   // `ticksOf()` throws if a manual edit has made the stored schedule invalid.
   const due = unlessThrown(() => ticksOf(change?.timing ?? plan).next(handled)) ?? Infinity;
   // If the previous schedule has missed a tick, backdate the change, so that the new schedule can catch up.

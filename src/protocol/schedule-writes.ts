@@ -6,20 +6,22 @@ import {
   EARLIER_ANNOTATION,
   FORMAT,
   LAST_ANNOTATION,
+  lastTick,
+  MISSED_ANNOTATION,
   PAUSED_ANNOTATION,
   PLAN_ANNOTATION,
   REQUEST_ANNOTATION,
   RUN_ANNOTATION,
-  startOf,
   type LastRun,
   type JobPause,
+  type MissedTicks,
   type Plan,
   type RunEntry,
   type RunRequest,
-  type ScheduleChange,
   type ScheduleRecord,
   type Try,
 } from './schedule.ts';
+import { asLost, LOST_MESSAGE, unreportedLoss } from './schedule-losses.ts';
 import type { Timing } from './ticks.ts';
 
 /**
@@ -43,18 +45,24 @@ export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall
 /**
  * Returns the Lease with `run` as the current run. An unfinished previous run becomes the last run, with the outcome
  * `lost`. If `run` was triggered manually, the same write removes the trigger. One trigger therefore starts only one
- * run.
+ * run. The caller must report a lost previous run, and the `missed` ticks.
  */
-export function withRun(record: ScheduleRecord, plan: Plan, run: RunEntry, wall: number): Lease {
+export function withRun(
+  record: ScheduleRecord,
+  plan: Plan,
+  run: RunEntry,
+  wall: number,
+  missed?: MissedTicks,
+): Lease {
   const { run: before, request } = record;
-  const lost = { ended: undefined, outcome: 'lost', message: undefined } as const;
   const now = microTime(wall);
   return changed(
     record,
     {
       [PLAN_ANNOTATION]: planText(plan),
       [RUN_ANNOTATION]: runText(run),
-      ...(before ? withLast(record, { ...startOf(before), ...lost }) : {}),
+      ...(before ? withLast(record, asLost(before)) : reportedLoss(record)),
+      ...missedAnnotation(record, missed),
       ...(request && request.id === run.request ? { [REQUEST_ANNOTATION]: undefined } : {}),
     },
     { holderIdentity: run.session, acquireTime: now, renewTime: now },
@@ -67,6 +75,19 @@ export function withEnd(record: ScheduleRecord, last: LastRun, wall: number): Le
     { [RUN_ANNOTATION]: undefined, ...withLast(record, last) },
     { holderIdentity: '', renewTime: microTime(wall) },
   );
+}
+
+/** Corrects the last run, without adding a run to the history. */
+export function withLastReplaced({ lease }: ScheduleRecord, last: LastRun): Lease {
+  return annotated(lease, { [LAST_ANNOTATION]: json(lastFields(last)) });
+}
+
+export function withLossReported(record: ScheduleRecord): Lease {
+  return annotated(record.lease, reportedLoss(record));
+}
+
+export function withMissed(record: ScheduleRecord, missed: MissedTicks): Lease {
+  return annotated(record.lease, missedAnnotation(record, missed));
 }
 
 /**
@@ -84,6 +105,7 @@ export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall:
       [RUN_ANNOTATION]: old[RUN_ANNOTATION],
       [LAST_ANNOTATION]: old[LAST_ANNOTATION],
       [EARLIER_ANNOTATION]: old[EARLIER_ANNOTATION],
+      [MISSED_ANNOTATION]: old[MISSED_ANNOTATION],
       [REQUEST_ANNOTATION]: now[REQUEST_ANNOTATION] ?? old[REQUEST_ANNOTATION],
     },
     { holderIdentity: spec?.holderIdentity ?? '', renewTime: microTime(wall) },
@@ -101,9 +123,19 @@ export function withRequest({ lease }: ScheduleRecord, request: RunRequest | und
   return annotated(lease, { [REQUEST_ANNOTATION]: value });
 }
 
-export function withChange({ lease }: ScheduleRecord, change: ScheduleChange | undefined): Lease {
-  const value = change && json({ ...timingFields(change.timing), since: rfc3339(change.since) });
-  return annotated(lease, { [CHANGE_ANNOTATION]: value });
+/** Stores what differs for a process that starts the job. The rest of the plan stays that of the latest run. */
+export function withDeployment(
+  record: ScheduleRecord,
+  { change, missed }: Pick<ScheduleRecord, 'change' | 'missed'>,
+  catchUp: Plan['catchUp'],
+): Lease {
+  const { lease, plan } = record;
+  return annotated(lease, {
+    ...(plan && { [PLAN_ANNOTATION]: planText({ ...plan, catchUp }) }),
+    [CHANGE_ANNOTATION]:
+      change && json({ ...timingFields(change.timing), since: rfc3339(change.since) }),
+    ...missedAnnotation(record, missed),
+  });
 }
 
 type AnnotationChanges = Readonly<Record<string, string | undefined>>;
@@ -115,6 +147,22 @@ function withLast({ last: before, earlier }: ScheduleRecord, last: LastRun): Ann
     [LAST_ANNOTATION]: json(lastFields(last)),
     [EARLIER_ANNOTATION]: runs.length === 0 ? undefined : json({ runs: runs.map(lastFields) }),
   };
+}
+
+function reportedLoss(record: ScheduleRecord): AnnotationChanges {
+  const lost = unreportedLoss(record);
+  return lost ? { [LAST_ANNOTATION]: json(lastFields({ ...lost, message: LOST_MESSAGE })) } : {};
+}
+
+/** Extends the stored range if no later tick has begun since. */
+function missedAnnotation(
+  record: ScheduleRecord,
+  missed: MissedTicks | undefined,
+): AnnotationChanges {
+  if (!missed) return {};
+  const { missed: before } = record;
+  const { first } = before && before.last > (lastTick(record) ?? -Infinity) ? before : missed;
+  return { [MISSED_ANNOTATION]: json({ first: rfc3339(first), last: rfc3339(missed.last) }) };
 }
 
 function changed(

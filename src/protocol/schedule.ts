@@ -14,6 +14,7 @@ export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
 export const CHANGE_ANNOTATION = 'schedule.leasehold.dev/change';
+export const MISSED_ANNOTATION = 'schedule.leasehold.dev/missed';
 
 export const FORMAT = 1;
 
@@ -101,6 +102,12 @@ export interface ScheduleChange {
   readonly since: number;
 }
 
+/** Consecutive ticks that no process has run. Both limits are such ticks, as Unix time in ms. */
+export interface MissedTicks {
+  readonly first: number;
+  readonly last: number;
+}
+
 export interface LastRun extends Try {
   readonly tick: number;
   readonly began: number;
@@ -133,6 +140,8 @@ export interface ScheduleRecord {
   readonly pausing: JobPause | undefined;
   readonly request: RunRequest | undefined;
   readonly change: ScheduleChange | undefined;
+  /** The latest missed ticks. They have been reported, and are not caught up. */
+  readonly missed: MissedTicks | undefined;
 }
 
 /** Whether the Lease belongs to a scheduled job, even if its annotations are malformed. Each run restores a deleted plan. */
@@ -170,13 +179,13 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
 }
 
 /**
- * Parses the history, pause, trigger and schedule change. A malformed annotation causes no error here, because no
+ * Parses the history, pause, trigger, missed ticks and schedule change. A malformed annotation causes no error here, because no
  * safety guarantee depends on this data.
  */
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
   latestTick = -Infinity,
-): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request' | 'change'> {
+): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request' | 'change' | 'missed'> {
   const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
     unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
   const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
@@ -193,6 +202,10 @@ function extrasOf(
     ),
     pausing: isPausing ? (read(PAUSED_ANNOTATION, pausingOf) ?? unknown) : undefined,
     request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: timestamp(at) })),
+    missed: read(MISSED_ANNOTATION, ({ first, last }) => ({
+      first: timestamp(first),
+      last: timestamp(last),
+    })),
     // The run of a later tick has stored its own plan, which supersedes the change.
     change: change && change.since >= latestTick ? change : undefined,
   };

@@ -43,6 +43,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'The `atMost` of a lock has a grace period.' },
 
   // Jobs
+  { step: 'A job catches up on its latest missed tick.' },
   { step: 'Fixed times run once when the clocks change.' },
   { step: 'A job stores only the name and code of its error.' },
   { step: 'Numbers that look like seconds need a unit.' },

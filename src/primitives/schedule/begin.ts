@@ -9,6 +9,8 @@ import {
 } from '../../protocol/schedule.ts';
 import { MARGIN } from '../../protocol/validity.ts';
 import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
+import { reportLostRun, reportRecordedTicks } from './loss-events.ts';
+import { unreportedLoss } from '../../protocol/schedule-losses.ts';
 import { hasLeftRecord, readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
 import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
@@ -71,14 +73,18 @@ export async function tryStartRun(
   // Check again that the run is due, because the requests above may have been slow.
   if (!session || !isDue(pendingRun, target.ticks, clock.now())) return AGAIN;
   const begun = await writeRunStart(target, record, session, pendingRun, signal);
-  return begun ? { kind: 'begun', begun } : AGAIN;
+  if (!begun) return AGAIN;
+  const lost = record.run ?? unreportedLoss(record);
+  if (lost) reportLostRun(target, lost);
+  reportRecordedTicks(target, record, pendingRun.missed);
+  return { kind: 'begun', begun };
 }
 
 /**
  * Whether a run has ended although the job's Lease still lists it. That happens if the run's process is dead or has
  * abandoned the run, or if the time limit has passed.
  */
-async function isOver(
+export async function isOver(
   target: ScheduleTarget,
   run: RunEntry,
   signal: AbortSignal,
@@ -159,7 +165,7 @@ async function writeRunStart(
   const { api, deps, identity } = context;
   const attempt = session.newAttempt(name.lease);
   const { id } = attempt;
-  const { tick, tryNumber, retries, firstBegan, request, ends } = pendingRun;
+  const { tick, tryNumber, retries, firstBegan, request, ends, missed } = pendingRun;
   const fence = (record.version + 1n) * FENCE_SCALE;
   const runFrom = (began: number): RunEntry => ({
     id,
@@ -190,7 +196,7 @@ async function writeRunStart(
     ) {
       if (!isDoubtful) sentAt = deps.clock.now();
       run = runFrom(clock.now());
-      const outcome = await api.replace(withRun(record, plan, run, deps.clock.wall()));
+      const outcome = await api.replace(withRun(record, plan, run, deps.clock.wall(), missed));
       isDoubtful ||= outcome.kind === 'done' || (outcome.kind === 'unknown' && outcome.sent);
       if (outcome.kind === 'done') {
         entered = parseSchedule(outcome.body);

@@ -1,23 +1,19 @@
-import { linked } from '../../util/abort.ts';
+import { isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import {
-  firstTry,
   MAX_START_DELAY_MS,
   maxStartDelay,
   nextTry,
   requestedRun,
+  scheduledRun,
   type PendingRun,
 } from '../../protocol/pending-run.ts';
-import {
-  entryOf,
-  lastTick,
-  parseSchedule,
-  type RunEntry,
-  type ScheduleRecord,
-} from '../../protocol/schedule.ts';
+import { entryOf, lastTick, type RunEntry, type ScheduleRecord } from '../../protocol/schedule.ts';
 import { ticksAfter } from '../../protocol/ticks.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
-import { hasLeftRecord, readSchedule, registerSchedule, type ScheduleTarget } from './target.ts';
+import { reportMissedTicks } from './loss-events.ts';
+import { recordLostRun, recordMissedTicks, registerSchedule } from './record-losses.ts';
+import { cachedRecord, hasLeftRecord, readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 import { RunMonitor } from './run-monitor.ts';
@@ -30,7 +26,7 @@ import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 const JITTER_MS = 100;
 /** The minimum delay when the API server's clock shows that it is too early to run. */
 const CLOCK_PAUSE_MS = 500;
-/** The longest sleep between checks, because the wall clock may jump. */
+/** The longest sleep between checks, because the wall clock may jump, and the process of a run may die. */
 const MAX_SLEEP_MS = 60_000;
 
 /**
@@ -102,13 +98,7 @@ export class JobLoop {
       this.#target = { ...this.#target, ticks };
     }
     // If the job has never run, start from the creation of its Lease. Earlier ticks do not count as missed.
-    const createdAt = Date.parse(record.lease.metadata.creationTimestamp ?? '');
-    const handled = lastTick(record) ?? (Number.isNaN(createdAt) ? now : createdAt);
-    // With `catchUp: 'skip'`, ignore ticks that are too old to run. Otherwise every process would report them as missed
-    // at startup.
-    return this.#target.plan.catchUp === 'skip'
-      ? Math.max(handled, now - maxStartDelay(record))
-      : handled;
+    return lastTick(record) ?? record.createdAt ?? now;
   }
 
   /**
@@ -124,11 +114,12 @@ export class JobLoop {
       const record = await readSchedule(this.#target, this.#stop);
       if (!record) return undefined;
       if (this.#isLate(due, maxStartDelay(record))) {
-        if (due > (lastTick(record) ?? -Infinity)) this.#reportMissed(due, 'late');
+        await recordMissedTicks(this.#target, record, due, this.#stop);
         return due;
       }
     }
-    const choose = (record: ScheduleRecord, now: number) => firstTry(record, plan, due, now);
+    const choose = (record: ScheduleRecord, now: number) =>
+      scheduledRun(record, this.#target, due, now);
     const result = await tryStartRun(this.#target, choose, this.#stop);
     switch (result.kind) {
       case 'begun':
@@ -136,14 +127,14 @@ export class JobLoop {
       case 'taken':
         return due;
       case 'paused':
-        this.#reportMissed(due);
+        this.#reportPaused(due);
         return due;
       case 'running':
         if (plan.catchUp === 'last') {
           await this.#whileRunning(result.run);
           return undefined;
         }
-        this.#reportMissed(due, 'running');
+        reportMissedTicks(this.#target, { first: due, last: due }, 'running');
         return due;
       case 'too-soon':
         await this.#pauseAtLeast(Math.min(result.delay, plan.atLeast));
@@ -169,18 +160,12 @@ export class JobLoop {
 
   /** The pending retry or triggered run, according to the cached record. */
   #extra(): PendingRun | undefined {
-    const { view, ticks, clock } = this.#target;
-    const lease = view.state()?.lease;
-    if (!lease) return undefined;
-    try {
-      const now = clock.now();
-      const extra = this.#extraIn(parseSchedule(lease), now);
-      const isOver = extra && (now > extra.until || (ticks.latest(now) ?? -Infinity) > extra.tick);
-      return isOver ? undefined : extra;
-    } catch {
-      // Ignore a cached Lease that cannot be parsed. The next `readSchedule()` throws the error.
-      return undefined;
-    }
+    const { ticks, clock } = this.#target;
+    const record = cachedRecord(this.#target);
+    const now = clock.now();
+    const extra = record && this.#extraIn(record, now);
+    const isOver = extra && (now > extra.until || (ticks.latest(now) ?? -Infinity) > extra.tick);
+    return isOver ? undefined : extra;
   }
 
   #extraIn(record: ScheduleRecord, now: number): PendingRun | undefined {
@@ -201,7 +186,7 @@ export class JobLoop {
     await perform(this.#target, begun, this.#work, this.#stop, this.#retrying);
     const latest = ticks.latest(clock.now()) ?? tick;
     if (plan.catchUp === 'last' || latest <= tick) return tick;
-    this.#reportMissed(latest, 'running');
+    reportMissedTicks(this.#target, { first: ticks.next(tick) ?? latest, last: latest }, 'running');
     return latest;
   }
 
@@ -216,13 +201,15 @@ export class JobLoop {
    */
   async #sleepUntil(tick: number | undefined): Promise<void> {
     const { clock } = this.#target;
+    const isIdle = (): boolean => clock.now() < (tick ?? Infinity) && !this.#extra();
     for (;;) {
       const at = this.#extra()?.notBefore ?? Infinity;
       const left = Math.min(tick ?? Infinity, at) - clock.now();
-      if (left <= 0 || this.#stop.aborted) return;
+      if (left <= 0 || isAborted(this.#stop)) return;
       this.#setPolling(at !== Infinity);
       const hasChanged = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
       await this.#pauseUntil(hasChanged, Math.min(left, MAX_SLEEP_MS));
+      if (!this.#stop.aborted && isIdle()) await recordLostRun(this.#target, isIdle, this.#stop);
       if (!clock.hasJumped) continue;
       // The wall clock has jumped, so get the time from the API server.
       await readSchedule(this.#target, this.#stop);
@@ -283,13 +270,9 @@ export class JobLoop {
     return pause(clock, Math.max(CLOCK_PAUSE_MS, delay), this.#stop);
   }
 
-  /**
-   * Emits an event for a tick that is skipped. `reason` is undefined if the tick is skipped because the job is paused.
-   */
-  #reportMissed(due: number, reason?: 'late' | 'running'): void {
+  #reportPaused(due: number): void {
     const { name, context } = this.#target;
-    const tick = { schedule: name.original, tick: new Date(due).toISOString() };
-    if (reason) context.deps.observe({ type: 'tick-missed', reason, ...tick });
-    else context.deps.observe({ type: 'tick-paused', ...tick });
+    const tick = new Date(due).toISOString();
+    context.deps.observe({ type: 'tick-paused', schedule: name.original, tick });
   }
 }

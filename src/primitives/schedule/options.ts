@@ -29,8 +29,8 @@ export interface JobOptions {
   /** The shortest time between the starts of two runs. It has to be shorter than the time between ticks. Default: 0. */
   readonly atLeast?: Duration;
   /**
-   * What to do about ticks that no process could run. `'last'` runs the latest of them as soon as possible. The
-   * default, `'skip'`, runs none of them.
+   * What to do about ticks that no process could run. The default, `'last'`, runs the latest of them as soon as
+   * possible. `'skip'` runs none of them, for work that must not be over a minute late.
    */
   readonly catchUp?: 'skip' | 'last';
   /**
@@ -59,7 +59,7 @@ export function planOf(
   options: JobOptions,
   now: number,
 ): { plan: Plan; ticks: Ticks } {
-  const { cron, timeZone, catchUp = 'skip', retries = 0 } = options;
+  const { cron, timeZone, catchUp = 'last', retries = 0 } = options;
   const fail = (why: string): never => {
     throw invalid(`job ${name}: ${why}`);
   };

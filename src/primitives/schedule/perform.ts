@@ -4,8 +4,14 @@ import type { StartedRun } from './begin.ts';
 import { errorSummary } from './error-summary.ts';
 import { LiveRun, type RunEnd, type ScheduledRun } from './live-run.ts';
 import { isDue, nextTry } from '../../protocol/pending-run.ts';
-import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
-import { withEnd } from '../../protocol/schedule-writes.ts';
+import {
+  parseSchedule,
+  startOf,
+  type LastRun,
+  type RunEntry,
+  type ScheduleRecord,
+} from '../../protocol/schedule.ts';
+import { withEnd, withLastReplaced } from '../../protocol/schedule-writes.ts';
 
 type Retrying = <T>(write: () => Promise<T>) => Promise<T | undefined>;
 
@@ -62,7 +68,7 @@ function canRetry({ view, plan, ticks, clock }: ScheduleTarget, last: LastRun): 
 }
 
 /**
- * Stores the outcome of the run, if the record still lists the run. Sends one PUT.
+ * Stores the outcome of the run, if the record still lists the run, or has it as the last run and as lost. Sends one PUT.
  *
  * @returns whether the outcome is stored
  * @throws LeaseholdError if the API server rejects the write
@@ -86,7 +92,9 @@ async function finish(
         if (!lease) return { result: false };
         const record = parseSchedule(lease);
         if (record.run?.id !== run.id) {
-          return { result: [record.last, ...record.earlier].some(isOurs) };
+          const isStored = [record.last, ...record.earlier].some(isOurs);
+          if (isStored || !isTakenForLost(record, run)) return { result: isStored };
+          return { write: () => api.replace(withLastReplaced(record, last)), done: () => true };
         }
         return {
           write: () => api.replace(withEnd(record, last, deps.clock.wall())),
@@ -102,4 +110,10 @@ async function finish(
       attempt.abandon('the end of the run could not be recorded in the Lease');
     else attempt.gone();
   }
+}
+
+/** Others record a run as lost while its process is cut off, although its work may be complete. */
+function isTakenForLost({ last, isNewer }: ScheduleRecord, run: RunEntry): boolean {
+  if (isNewer || last?.outcome !== 'lost') return false;
+  return last.session === run.session && last.began === Math.trunc(run.began);
 }

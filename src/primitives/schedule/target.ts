@@ -20,8 +20,7 @@ import type { Lease } from '../../protocol/lease.ts';
 import { compareAndSwap, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { isAborted } from '../../util/abort.ts';
 import { unlessThrown } from '../../util/errors.ts';
-import { changeAtStart } from '../../protocol/schedule-change.ts';
-import { newSchedule, withChange } from '../../protocol/schedule-writes.ts';
+import { newSchedule } from '../../protocol/schedule-writes.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
 import type { Session } from '../../session/session.ts';
 
@@ -49,12 +48,15 @@ export interface ScheduleTarget {
   readonly view: LeaseView;
 }
 
+/** Undefined also if the cached Lease cannot be parsed. The next {@link readSchedule} then throws the error. */
+export function cachedRecord({ view }: ScheduleTarget): ScheduleRecord | undefined {
+  const lease = view.state()?.lease;
+  return lease && unlessThrown(() => parseSchedule(lease));
+}
+
 /** Whether the cached record no longer lists the run. This is a reason to read the record again, not a proof. */
-export function hasLeftRecord({ view }: ScheduleTarget, { id }: RunEntry): boolean {
-  const state = view.state();
-  const lease = state?.lease;
-  const run = lease && unlessThrown(() => parseSchedule(lease).run);
-  return state !== undefined && run?.id !== id;
+export function hasLeftRecord(target: ScheduleTarget, { id }: RunEntry): boolean {
+  return target.view.state() !== undefined && cachedRecord(target)?.run?.id !== id;
 }
 
 /**
@@ -84,32 +86,6 @@ export async function readSchedule(
     if (!isConflict(created)) await target.retryPolicy.wait(created, 'create', signal);
   }
   return undefined;
-}
-
-/**
- * Like {@link readSchedule}, for a process that starts the job. If its schedule differs from the stored one, records
- * the change with one PUT.
- */
-export async function registerSchedule(
-  target: ScheduleTarget,
-  signal: AbortSignal,
-): Promise<ScheduleRecord | undefined> {
-  const known = await readSchedule(target, signal);
-  if (!known) return undefined;
-  const { context, name, plan, retryPolicy } = target;
-  const { api, deps } = context;
-  const startedAt = target.clock.now();
-  const casContext = { api, clock: deps.clock, retryPolicy, signal };
-  return compareAndSwap<ScheduleRecord | undefined>(casContext, name.lease, known, (lease) => {
-    if (!lease) return { result: undefined };
-    const record = parseSchedule(lease);
-    const change = changeAtStart(record, plan, startedAt);
-    if (change === record.change) return { result: record };
-    return {
-      write: () => api.replace(withChange(record, change)),
-      done: () => ({ ...record, change }),
-    };
-  });
 }
 
 /** Creates the job's Lease. The new Lease lists no run, so a delayed CREATE cannot start one. */

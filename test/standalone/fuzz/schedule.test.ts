@@ -50,16 +50,19 @@ const run: fc.Arbitrary<RunEntry> = fc.record({
   fence: fc.bigInt({ min: 0n, max: 2n ** 80n }),
   ...tries,
 });
-const last: fc.Arbitrary<LastRun> = fc.record({
-  tick: moment,
-  began: moment,
-  ended: maybe(moment),
-  process: word,
-  session: word,
-  outcome: fc.constantFrom('done', 'failed', 'timed-out', 'stopped', 'lost'),
-  message: maybe(word),
-  ...tries,
-});
+const last: fc.Arbitrary<LastRun> = fc
+  .record({
+    tick: moment,
+    began: moment,
+    ended: maybe(moment),
+    process: word,
+    session: word,
+    outcome: fc.constantFrom('done', 'failed', 'timed-out', 'stopped', 'lost'),
+    message: maybe(word),
+    ...tries,
+  })
+  // The next run adds a message to a lost run that has none.
+  .filter(({ outcome, message }) => outcome !== 'lost' || message !== undefined);
 
 /** Parses a Lease after a JSON round trip, as if it came from the API server. */
 const stored = (lease: Lease): ScheduleRecord =>

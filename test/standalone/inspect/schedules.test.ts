@@ -128,7 +128,7 @@ describe('the view of a schedule', () => {
   it('shows a run without a recorded end as lost after the next run has started', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };
     const { lines } = shown(stored(withRun(parseSchedule(running), PLAN, next, TICK)), session(1));
-    expect(lines).toContain('Last run    lost');
+    expect(lines).toContain('Last run    lost: its process died or stopped responding');
     expect(lines).toContain('  Ended     not recorded by the process that ran the job');
   });
 

@@ -17,14 +17,18 @@ describe.each([15_000, 60_000, 300_000])(
       return replicas;
     }
 
-    it('the next tick runs once, at most a TTL late', { tags: 'long' }, async () => {
-      const replicas = await crashed(HOURLY);
-      replicas.start();
-      replicas.start({ ttl: 15_000 });
-      await replicas.advanceTo('01T02:00:01');
-      await replicas.cluster.advance(ttl);
-      expect(replicas.ticks).toEqual([TICK, '01T02:00']);
-    });
+    it.each(['last', 'skip'] as const)(
+      'the next tick runs once, at most a TTL late, with catchUp %s',
+      { tags: 'long' },
+      async (catchUp) => {
+        const replicas = await crashed({ ...HOURLY, catchUp });
+        replicas.start();
+        replicas.start({ ttl: 15_000 });
+        await replicas.advanceTo('01T02:00:01');
+        await replicas.cluster.advance(ttl);
+        expect(replicas.ticks).toEqual([TICK, '01T02:00']);
+      },
+    );
 
     it('a sidecar runs the next tick', async () => {
       const replicas = await crashed(HOURLY);
@@ -65,8 +69,8 @@ describe.each([15_000, 60_000, 300_000])(
         await replicas.advanceTo('01T01:10:10');
         expect(replicas.problems()).toEqual([]);
         await replicas.advanceTo('01T01:30');
-        const end = process.events.find((event) => event.type === 'run-failed');
-        expect(end).toMatchObject({ outcome: 'timed-out', ranMs: 600_000 });
+        const end = process.events.filter((event) => event.type === 'run-failed');
+        expect(end).toMatchObject([{ outcome: 'lost' }, { outcome: 'timed-out', ranMs: 600_000 }]);
       },
     );
 
@@ -87,9 +91,9 @@ describe.each([15_000, 60_000, 300_000])(
 
     it('a job without retries is reported as failing until it is triggered', async () => {
       const replicas = await crashed();
-      const { job } = replicas.start();
       await replicas.advanceTo('01T01:12');
       expect(replicas.problems()[0]?.cause).toContain('its process has probably died');
+      const { job } = replicas.start();
       await replicas.cluster.settled(job.trigger());
       await replicas.cluster.advance(ttl + 1_000);
       expect(replicas.ticks).toHaveLength(2);

@@ -13,12 +13,12 @@ describe('the options of a job', () => {
       timeZone: undefined,
       atMost: 300_000,
       atLeast: 30_000,
-      catchUp: 'skip',
+      catchUp: 'last',
       retries: 0,
       backoff: 10_000,
     });
     const nightly = { cron: '0 3 * * *', timeZone: 'Europe/Berlin', atMost: '10m' } as const;
-    expect(plan({ ...nightly, catchUp: 'last' })).toMatchObject({ ...nightly, atMost: 600_000 });
+    expect(plan({ ...nightly, catchUp: 'skip' })).toMatchObject({ ...nightly, atMost: 600_000 });
   });
 
   it('may be numbers of whole seconds, or shorter with a unit', () => {

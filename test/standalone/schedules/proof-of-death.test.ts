@@ -33,7 +33,7 @@ async function withDeletedSession(options: JobOptions) {
 
 describe.each<JobOptions>([
   { every: '1m', atMost: '1h' },
-  { every: '1m', atMost: '1h', catchUp: 'last' },
+  { every: '1m', atMost: '1h', catchUp: 'skip' },
 ])('a standby of the job %j that finds the session of a run deleted', (options) => {
   it('waits for a TTL while the record lists that run', async () => {
     const { runnersAfter } = await withDeletedSession(options);

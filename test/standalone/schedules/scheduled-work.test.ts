@@ -12,6 +12,7 @@ import { LeaseholdError } from '../../../src/util/errors.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
 const HOURLY: JobOptions = { cron: '17 * * * *', atMost: '30s' };
+const PUNCTUAL: JobOptions = { ...HOURLY, catchUp: 'skip' };
 const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
 
 describe('a job shared by several processes', () => {
@@ -166,10 +167,10 @@ describe('a job shared by several processes', () => {
     });
   });
 
-  it('skips and reports ticks that are due while a run is in progress', async () => {
+  it('skips and reports ticks that are due during a run, if catchUp is "skip"', async () => {
     const { world, crew } = new World();
     crew.work = () => sleep(world, 2.5 * MINUTE);
-    const long: JobOptions = { every: '1m', atMost: '10m' };
+    const long: JobOptions = { every: '1m', atMost: '10m', catchUp: 'skip' };
     const [a, b] = [crew.start('a', long), crew.start('b', long)];
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE + 1_000)).toEqual([
       '00:17:00',
@@ -217,28 +218,30 @@ describe('a job shared by several processes', () => {
 });
 
 describe('missed ticks', () => {
-  it('are skipped by default', async () => {
-    const seldom: JobOptions = { every: '5m', atMost: '30s' };
+  it('are skipped and reported if catchUp is "skip"', async () => {
+    const seldom: JobOptions = { every: '5m', atMost: '30s', catchUp: 'skip' };
     const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
     await time.settled(a.close());
     await time.advance(11.5 * MINUTE);
     const b = crew.start('b', seldom);
     expect(await crew.ticksAfter(3 * MINUTE)).toEqual(['00:20:00']);
     expect(await crew.ticksAfter(MINUTE)).toEqual(['00:20:00', '00:35:00']);
-    expect(b.eventsOf('tick-missed')).toEqual([]);
+    expect(b.eventsOf('tick-missed')).toMatchObject([
+      { firstTick: '2026-01-01T00:25:00.000Z', tick: '2026-01-01T00:30:00.000Z' },
+    ]);
   });
 
-  it('still run if a process starts within a minute, as in a redeployment', async () => {
-    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, HOURLY);
+  it('still run if catchUp is "skip" and a process starts within a minute', async () => {
+    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, PUNCTUAL);
     await time.settled(a.close());
     await time.advance(30_000);
-    crew.start('b', HOURLY);
-    crew.start('c', HOURLY);
+    crew.start('b', PUNCTUAL);
+    crew.start('c', PUNCTUAL);
     expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
   });
 
-  it('are replaced by one run for the most recent tick if catchUp is "last"', async () => {
-    const last: JobOptions = { ...EVERY_MINUTE, catchUp: 'last' };
+  it('are replaced by one run for the most recent tick', async () => {
+    const last: JobOptions = EVERY_MINUTE;
     const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
     await time.advance(10 * MINUTE);
@@ -247,17 +250,19 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
-  it('are caught up by one run after a long run ends, if catchUp is "last"', async () => {
+  it('are caught up by one run after a long run ends', async () => {
     const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
     };
-    const last: JobOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
-    crew.start('a', last);
-    crew.start('b', last);
+    const last: JobOptions = { every: '1m', atMost: '10m' };
+    const processes = [crew.start('a', last), crew.start('b', last)];
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:19:00',
+    ]);
+    expect(processes.flatMap((process) => process.eventsOf('tick-missed'))).toMatchObject([
+      { tick: '2026-01-01T00:18:00.000Z', reason: 'running' },
     ]);
   });
 
@@ -269,8 +274,8 @@ describe('missed ticks', () => {
     expect(crew.ticks).toEqual([]);
   });
 
-  it('are reported if the API server was unreachable for over a minute', async () => {
-    const { world, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, HOURLY);
+  it('are reported if catchUp is "skip" and the API server was unreachable for over a minute', async () => {
+    const { world, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, PUNCTUAL);
     await world.outage(a, 2 * MINUTE);
     expect(await crew.ticksAfter(MINUTE)).toEqual([]);
     expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
@@ -293,9 +298,9 @@ describe('an outage between reading the schedule and starting a run', () => {
     },
   );
 
-  it('causes the tick to be skipped and reported as missed if the outage lasts over a minute', async () => {
+  it('causes the tick to be skipped and reported as missed if catchUp is "skip" and it lasts over a minute', async () => {
     const { world, time, crew } = new World();
-    const a = crew.start('a', HOURLY);
+    const a = crew.start('a', PUNCTUAL);
     const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
     await time.advance(UNTIL_FIRST_MS + 2 * MINUTE);
     stop();
@@ -307,8 +312,8 @@ describe('an outage between reading the schedule and starting a run', () => {
 describe('a process that was paused while others ran the job', () => {
   it('does not report missed ticks', async () => {
     const { world, time, crew } = new World();
-    const a = crew.start('a', HOURLY);
-    crew.start('b', HOURLY);
+    const a = crew.start('a', PUNCTUAL);
+    crew.start('b', PUNCTUAL);
     await time.advance(1_000);
     await world.pauseFor(a, UNTIL_FIRST_MS + 2 * MINUTE);
     await time.advance(5_000);
@@ -638,7 +643,7 @@ describe('the Lease of a job', () => {
     const lease = must(world.store.peek('report'));
     world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
     crew.start('b');
-    expect(await crew.ticksAfter(3 * MINUTE + 1_000)).toEqual(['00:19:00', '00:20:00']);
+    expect(await crew.ticksAfter(3 * MINUTE + 1_000)).toEqual(['00:18:00', '00:19:00', '00:20:00']);
     await time.settled(a.close());
   });
 

@@ -19,7 +19,7 @@ function warningsOf({ events }: TestProcess): unknown[] {
 }
 
 describe('a wait for a dead process', () => {
-  it.each<[string, (leasehold: Leasehold) => Promise<unknown>, RegExp]>([
+  it.each<[string, (leasehold: Leasehold) => Promise<unknown>, ...RegExp[]]>([
     ['a lock', (one) => one.lock('x').run(work), /its holder first-\w+ seems dead/],
     [
       'an election',
@@ -30,10 +30,11 @@ describe('a wait for a dead process', () => {
     ['shards', (one) => one.shards('x', { count: 2 }).run(work), SESSION],
     [
       'a job',
-      (one) => one.job('x', { every: '1m', atMost: '1h', catchUp: 'last' }).run(work),
+      (one) => one.job('x', { every: '1m', atMost: '1h' }).run(work),
       SESSION,
+      /ended \(lost\): its process first died/,
     ],
-  ])('is reported once, and a live process never: %s', async (_, start, text) => {
+  ])('is reported once, and a live process never: %s', async (_, start, ...texts) => {
     await using cluster = new TestCluster();
     const [first, second] = [cluster.process('first'), cluster.process('second')];
     for (const { leasehold } of [first, second]) {
@@ -43,7 +44,7 @@ describe('a wait for a dead process', () => {
     expect(warningsOf(second)).toEqual([]);
     first.crash();
     await cluster.advance('1m');
-    expect(warningsOf(second)).toEqual([expect.stringMatching(text)]);
+    expect(warningsOf(second)).toEqual(texts.map((text): unknown => expect.stringMatching(text)));
   });
 
   it('is reported after one missed renewal of a long TTL, which still applies in full', async () => {

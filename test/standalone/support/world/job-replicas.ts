@@ -3,11 +3,12 @@ import { diagnoseJob, type ScheduleProblem } from '../../../../src/diagnosis/job
 import {
   untilAborted,
   type JobOptions,
+  type LeaseholdEvent,
   type ScheduledJob,
   type ScheduledRun,
 } from '../../../../src/index.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
-import { parseSchedule } from '../../../../src/protocol/schedule.ts';
+import { parseSchedule, type ScheduleRecord } from '../../../../src/protocol/schedule.ts';
 import { TestCluster, type TestProcess } from '../../../../src/testing/index.ts';
 
 interface ReplicaOptions extends Partial<JobOptions> {
@@ -29,7 +30,7 @@ export class JobReplicas {
   readonly ticks: string[] = [];
   readonly #clock = this.cluster.process('clock').leasehold.clock;
   readonly #defaults: ReplicaOptions;
-  #count = 0;
+  readonly #processes: TestProcess[] = [];
 
   constructor(defaults: ReplicaOptions = {}) {
     this.#defaults = defaults;
@@ -38,8 +39,8 @@ export class JobReplicas {
 
   create(overrides: ReplicaOptions = {}): Replica {
     const { ttl = 300_000, isSlow, ...options } = { ...this.#defaults, ...overrides };
-    this.#count += 1;
-    const process = this.cluster.process(`replica${String(this.#count)}`, { ttl });
+    const process = this.cluster.process(`replica${String(this.#processes.length + 1)}`, { ttl });
+    this.#processes.push(process);
     const job = process.leasehold.job('report', { cron: '0 1 * * *', atMost: '10m', ...options });
     const work = async ({ tick, signal }: ScheduledRun): Promise<void> => {
       this.ticks.push(tick.toISOString().slice(8, 16));
@@ -71,9 +72,18 @@ export class JobReplicas {
     await this.cluster.advance(Date.parse(`2026-01-${time}Z`) - this.#clock.wall());
   }
 
+  /** The events of all replicas that report a lost run or a missed tick. */
+  losses(): LeaseholdEvent[] {
+    const events = this.#processes.flatMap((process) => process.events);
+    return events.filter(({ type }) => type === 'run-failed' || type === 'tick-missed');
+  }
+
+  record(): ScheduleRecord {
+    return parseSchedule(this.cluster.handler.store.get('leases', 'default/report') as Lease);
+  }
+
   problems(): ScheduleProblem[] {
-    const lease = this.cluster.handler.store.get('leases', 'default/report') as Lease;
     const job = { namespace: 'default', name: 'report', unreadable: undefined };
-    return diagnoseJob({ ...parseSchedule(lease), ...job }, this.#clock.wall());
+    return diagnoseJob({ ...this.record(), ...job }, this.#clock.wall());
   }
 }

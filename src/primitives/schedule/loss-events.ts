@@ -1,0 +1,47 @@
+import { endOfLatestRun } from '../../protocol/schedule-losses.ts';
+import type { LastRun, MissedTicks, RunEntry, ScheduleRecord } from '../../protocol/schedule.ts';
+import type { ScheduleTarget } from './target.ts';
+
+/** Emits `run-failed` for a run whose own process could not. */
+export function reportLostRun(
+  { name, context, clock }: ScheduleTarget,
+  run: RunEntry | LastRun,
+): void {
+  const [attempt, ended] = 'id' in run ? [run.id, undefined] : ['', run.ended];
+  context.deps.observe({
+    type: 'run-failed',
+    schedule: name.original,
+    tick: new Date(run.tick).toISOString(),
+    attempt,
+    outcome: 'lost',
+    ranMs: Math.max(0, Math.round((ended ?? clock.now()) - run.began)),
+    confirmed: true,
+    error: `its process ${run.process} died or stopped responding`,
+  });
+}
+
+export function reportMissedTicks(
+  { name, context }: ScheduleTarget,
+  { first, last }: MissedTicks,
+  reason: 'late' | 'running',
+): void {
+  const [firstTick, tick] = [new Date(first).toISOString(), new Date(last).toISOString()];
+  context.deps.observe({ type: 'tick-missed', schedule: name.original, firstTick, tick, reason });
+}
+
+/**
+ * Reports the ticks that this process has just recorded as missed.
+ *
+ * @param before - the record before that write
+ */
+export function reportRecordedTicks(
+  target: ScheduleTarget,
+  before: ScheduleRecord,
+  missed: MissedTicks | undefined,
+): void {
+  if (!missed) return;
+  if (missed.last > (endOfLatestRun(before) ?? -Infinity))
+    reportMissedTicks(target, missed, 'late');
+  // With `catchUp: 'skip'`, the processes have reported each of these ticks when it was due.
+  else if (before.plan?.catchUp === 'last') reportMissedTicks(target, missed, 'running');
+}

@@ -1,0 +1,125 @@
+import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
+import type { Lease } from '../../protocol/lease.ts';
+import { maxStartDelay } from '../../protocol/pending-run.ts';
+import { changeAtStart } from '../../protocol/schedule-change.ts';
+import { asLost, missedTicks, unreportedLoss } from '../../protocol/schedule-losses.ts';
+import {
+  withDeployment,
+  withEnd,
+  withLossReported,
+  withMissed,
+} from '../../protocol/schedule-writes.ts';
+import { parseSchedule, type ScheduleRecord } from '../../protocol/schedule.ts';
+import { isOver } from './begin.ts';
+import { reportLostRun, reportRecordedTicks } from './loss-events.ts';
+import { cachedRecord, readSchedule, type ScheduleTarget } from './target.ts';
+
+interface Update {
+  readonly next: Lease;
+  /** Emits the events of the write. Only one process wins the compare-and-swap, so each loss is reported once. */
+  readonly report: () => void;
+}
+
+/**
+ * Like {@link readSchedule}, for a process that starts the job. If its schedule or `catchUp` differs from the stored
+ * one, records that with one PUT.
+ */
+export async function registerSchedule(
+  target: ScheduleTarget,
+  signal: AbortSignal,
+): Promise<ScheduleRecord | undefined> {
+  const known = await readSchedule(target, signal);
+  const { plan, ticks, clock } = target;
+  const startedAt = clock.now();
+  return update(target, known, signal, (record) => {
+    const change = changeAtStart(record, plan, startedAt);
+    const { catchUp } = record.plan ?? plan;
+    if (change === record.change && catchUp === plan.catchUp) return undefined;
+    // A tick that fell due under `catchUp: 'skip'` stays skipped.
+    const missed =
+      catchUp === 'skip'
+        ? missedTicks({ ...record, change }, ticks, startedAt - maxStartDelay(record))
+        : undefined;
+    return {
+      next: withDeployment(record, { change, missed }, plan.catchUp),
+      report: () => reportRecordedTicks(target, record, missed),
+    };
+  });
+}
+
+/** Records and reports the ticks up to `until` as missed, unless another process has. Sends one PUT. */
+export async function recordMissedTicks(
+  target: ScheduleTarget,
+  known: ScheduleRecord,
+  until: number,
+  signal: AbortSignal,
+): Promise<void> {
+  await update(target, known, signal, (record) => {
+    const missed = missedTicks(record, target.ticks, until);
+    const report = (): void => reportRecordedTicks(target, record, missed);
+    return missed && { next: withMissed(record, missed), report };
+  });
+}
+
+/**
+ * Records and reports a run whose process has died. Reads the session of a run that is older than a TTL, and sends no
+ * other request unless a run is lost.
+ *
+ * @param isIdle - false once another run is due, whose start records the loss
+ */
+export async function recordLostRun(
+  target: ScheduleTarget,
+  isIdle: () => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const cached = cachedRecord(target);
+  if (!cached) return;
+  const { run } = cached;
+  const isOld = run && target.clock.now() - run.began > run.ttl * 1_000;
+  const dead = isOld && (await isOver(target, run, signal)) ? run : undefined;
+  if (!dead && !unreportedLoss(cached)) return;
+  await update(target, await readSchedule(target, signal), signal, (record) => {
+    if (!isIdle()) return undefined;
+    if (dead && record.run?.id === dead.id) {
+      const next = withEnd(record, asLost(dead), target.context.deps.clock.wall());
+      return { next, report: () => reportLostRun(target, dead) };
+    }
+    const lost = unreportedLoss(record);
+    return lost && { next: withLossReported(record), report: () => reportLostRun(target, lost) };
+  });
+}
+
+/** Writes by compare-and-swap until `decide` has nothing to change. Returns undefined if aborted, or without a Lease. */
+async function update(
+  { context, name, retryPolicy }: ScheduleTarget,
+  known: ScheduleRecord | undefined,
+  signal: AbortSignal,
+  decide: (record: ScheduleRecord) => Update | undefined,
+): Promise<ScheduleRecord | undefined> {
+  if (!known) return undefined;
+  const { api, deps } = context;
+  const casContext = { api, clock: deps.clock, retryPolicy, signal };
+  let sent: Update | undefined;
+  return compareAndSwap<ScheduleRecord | undefined>(
+    casContext,
+    name.lease,
+    known,
+    (lease, inDoubt) => {
+      const record = lease && parseSchedule(lease);
+      const wanted = record && !record.isNewer ? decide(record) : undefined;
+      if (!wanted) {
+        // A write without a response may have been the one that was stored. A second report is better than none.
+        if (inDoubt) sent?.report();
+        return { result: record };
+      }
+      sent = wanted;
+      return {
+        write: () => api.replace(wanted.next),
+        done: (stored) => {
+          wanted.report();
+          return parseSchedule(stored as Lease);
+        },
+      };
+    },
+  );
+}
