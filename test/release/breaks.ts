@@ -5,7 +5,7 @@ export interface Break {
   readonly step: string;
   /** Differences of `npm run compare`. `facts` matches the name of a fact, followed by ` rises` or ` falls`. */
   readonly compare?: readonly { readonly programs: RegExp; readonly facts: RegExp }[];
-  /** Compile errors in `compatibility/types.test.ts`. */
+  /** Compile errors in `compatibility/types.test.ts`, and members that it must not compare, as `member Lock.run`. */
   readonly types?: readonly RegExp[];
   /** Commands, flags and exit codes that `compatibility/command-line.test.ts` misses. */
   readonly flags?: readonly RegExp[];
@@ -22,7 +22,11 @@ export const BREAKS: readonly Break[] = [
   { step: 'Unknown options and stray arguments throw.' },
   {
     step: 'Second names are gone.',
-    types: [/'(once|releaseOnSigterm|OnceOptions|ApiServerState)'|"session-revived"/],
+    types: [
+      /^member (Leasehold\.once|ConnectOptions\.releaseOnSigterm|Held(All)?\.extend)$/,
+      /no exported member (named )?'(OnceOptions|ApiServerState)'/,
+      /Type '"session-revived"' does not satisfy/,
+    ],
   },
   {
     step: 'The JSON of commands has no `fence` in holders and changes.',
@@ -34,8 +38,25 @@ export const BREAKS: readonly Break[] = [
   { step: 'Development tokens come from the clock.' },
 
   // Adapters
-  { step: "A redlock outlasts its holder's session." },
-  { step: 'A callback cannot return a cold Observable.' },
+  {
+    step: "A redlock outlasts its holder's session.",
+    compare: [
+      {
+        programs: /^redlock\.acquire .*(dead rival|rival that crashes)/,
+        facts: /(close resolves|close-recovers).* rises/,
+      },
+    ],
+  },
+  {
+    step: 'A callback cannot return a cold Observable.',
+    compare: [
+      {
+        programs: /returns an Observable/,
+        facts: /call (returns a value falls|fails with INVALID_ARGUMENT rises)/,
+      },
+      { programs: /^all programs$/, facts: /has returned an Observable.* falls/ },
+    ],
+  },
   { step: 'NestJS rejects work that would be lost or doubled.' },
 
   // Holds, elections and shards

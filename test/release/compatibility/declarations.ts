@@ -2,6 +2,7 @@ import { cpSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import { isInternal } from '../../../scripts/reference/entry.ts';
+import { unlisted } from '../breaks.ts';
 import { PACKAGES, type Version } from './builds.ts';
 
 /**
@@ -115,7 +116,7 @@ function comparableTransformer(context: ts.TransformationContext): ts.Transforme
 type Method = ts.MethodDeclaration | ts.MethodSignature;
 
 /**
- * Removes the members that the reference does not show, and turns methods into function properties.
+ * Removes the members that the reference does not show or a break names, and turns methods into function properties.
  *
  * @param originals - the same members before the transformation, which still have their JSDoc tags
  */
@@ -145,5 +146,16 @@ function functionOf({ typeParameters, parameters, type }: Method): ts.TypeNode {
 function isHidden(member: ts.Node | undefined): boolean {
   if (!member) return false;
   const isPrivate = ts.isPropertyDeclaration(member) && ts.isPrivateIdentifier(member.name);
-  return isPrivate || isInternal(member);
+  return isPrivate || isInternal(member) || isListed(member);
+}
+
+/**
+ * Whether a break names this member, as in `member Lock.run`. The compiler reports only the first difference of a type,
+ * so a pattern for that error would hide all others.
+ */
+function isListed(member: ts.Node): boolean {
+  const [owner, name] = [member.parent, member].map((node) =>
+    ts.getNameOfDeclaration(node as ts.Declaration)?.getText(),
+  );
+  return unlisted('types', [`member ${owner ?? ''}.${name ?? ''}`]).length === 0;
 }
