@@ -39,8 +39,6 @@ type claim struct {
 	lockDelay time.Duration
 	// A job takes no wait, and records an outcome when it is released.
 	isJob bool
-	// allowNested turns off the check for ErrReentrant.
-	allowNested bool
 }
 
 func (c *claim) setDuration(option string, d time.Duration) {
@@ -80,7 +78,7 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 	}
 	key := holdKey{c.sender, c.url + claim.path}
 	outer, ok := ctx.Value(key).(*Hold)
-	isNested := ok && !claim.allowNested && outer.Valid()
+	isNested := ok && outer.Valid()
 	if isNested {
 		if !claim.isShared() || !outer.claim.isShared() {
 			return nil, reentrant(claim.path)
@@ -91,9 +89,11 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 	if c.hold != nil && !claim.query.Has("hold") {
 		claim.setDuration("hold", *c.hold)
 	}
-	c.checkUnit("wait", claim.wait)
+	// A constant such as 30 is 30 nanoseconds. A wait is exempt: the rest of a deadline can be that short.
 	for option, d := range claim.durations {
-		c.checkUnit(option, d)
+		if d != 0 && d.Abs() < time.Millisecond {
+			return nil, invalid(fmt.Sprintf("%s is %s: multiply it by a unit, such as time.Second", option, d))
+		}
 	}
 	id := randomID()
 	claim.query.Set("id", id)
@@ -196,7 +196,21 @@ func (c claim) releaseQuery(err error) string {
 	if !c.isJob || err == nil {
 		return ""
 	}
-	return "?" + url.Values{"outcome": {"failed"}, "error": {fmt.Sprintf("%.512s", err.Error())}}.Encode()
+	return "?" + url.Values{"outcome": {"failed"}, "error": {failureOf(err)}}.Encode()
+}
+
+// failureOf names the type of an error. Everybody who can read Leases sees the
+// failure of a job, and the text of an error can quote secrets.
+func failureOf(err error) string {
+	if err == ErrLost || err == errPanicked {
+		return err.Error()
+	}
+	name := fmt.Sprintf("%T", err)
+	// The type of a fmt.Errorf with %w says nothing about the cause.
+	if name == "*fmt.wrapError" && errors.Unwrap(err) != nil {
+		return failureOf(errors.Unwrap(err))
+	}
+	return fmt.Sprintf("%.512s", name)
 }
 
 // isPast checks both clocks: the monotonic clock can stop while the machine is

@@ -40,7 +40,6 @@ var serverSuffix = regexp.MustCompile(`/servers/[^/]+$`)
 // sender is a transport, and what all its clients share. It is compared by pointer.
 type sender struct {
 	http.RoundTripper
-	warnedOfUnit atomic.Bool
 }
 
 // Client talks to one sidecar. It is safe for concurrent use and needs no closing.
@@ -93,7 +92,7 @@ func WithDefaultHold(hold time.Duration) Option {
 }
 
 // WithLogger sets where the client reports that it waits for an unavailable
-// sidecar, why it lost a lock, that it could not release one, or a duration without a unit.
+// sidecar, why it lost a lock, or that it could not release one.
 // The default is [slog.Default].
 func WithLogger(logger *slog.Logger) Option { return func(c *Client) { c.logger = logger } }
 
@@ -131,14 +130,6 @@ func (c *Client) warn(message string, err error) {
 	// A handler that panics must not fail a call or skip a release.
 	defer func() { _ = recover() }()
 	cmp.Or(c.logger, slog.Default()).Warn("leasehold: "+message, "error", err)
-}
-
-// checkUnit warns of a constant such as 30, which is 30 nanoseconds. A computed duration
-// can be that short too, so this is no error.
-func (c *Client) checkUnit(option string, d time.Duration) {
-	if d > 0 && d < time.Millisecond && !c.sender.warnedOfUnit.Swap(true) {
-		c.warn("a duration counts as 0", fmt.Errorf("%s is %s: multiply it by a unit, such as time.Second", option, d))
-	}
 }
 
 // send makes one request, and decodes the response into result unless that is nil.

@@ -1,6 +1,7 @@
 package leasehold_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -82,29 +83,44 @@ func TestResponseOfAnotherServerIsNoGrant(t *testing.T) {
 	}
 }
 
-func TestLockFunctionReleasesIfTheTokenDoesNotFit(t *testing.T) {
-	url, requests := stubSidecar(t, "9223372036854775808")
-	t.Setenv("LEASEHOLD_URL", url)
-	_, err := leasehold.Lock(t.Context(), "a", time.Minute)
-	if !errors.Is(err, strconv.ErrRange) || !strings.Contains(err.Error(), "Client.Lock") {
-		t.Errorf("Lock returned %v, want ErrRange with advice", err)
+func TestDurationWithoutAUnitIsRejectedExceptForAWait(t *testing.T) {
+	url, requests := stubSidecar(t, "1")
+	client, err := leasehold.New(leasehold.WithURL(url))
+	check(t, err)
+	for _, option := range []leasehold.LockOption{leasehold.WithLockDelay(30), leasehold.WithHold(30), leasehold.WithAtMost(30)} {
+		wantError(t, client.Lock("a").Run(t.Context(), nothing, option), leasehold.ErrInvalid)
 	}
-	if got, want := requests(), []string{"POST /locks/a", "DELETE /locks/a"}; !slices.Equal(got, want) {
-		t.Errorf("got requests %q, want %q", got, want)
+	_, err = client.Job("a", leasehold.Every(time.Hour), time.Minute, leasehold.WithAtLeast(30)).TryRun(t.Context(), nil)
+	wantError(t, err, leasehold.ErrInvalid)
+	if got := requests(); len(got) > 0 {
+		t.Errorf("got requests %q, want none", got)
 	}
+	check(t, client.Lock("a").Run(t.Context(), nothing, leasehold.WithWait(30), leasehold.WithLockDelay(0)))
 }
 
-func TestLockFunctionNestsOnlySharedHolds(t *testing.T) {
-	url, _ := stubSidecar(t, "1")
-	t.Setenv("LEASEHOLD_URL", url)
-	outer, err := leasehold.Lock(t.Context(), "a", time.Minute, "mode=read")
+func TestFailedRunStoresTheTypeOfItsErrorButNotItsText(t *testing.T) {
+	stored := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			stored <- r.URL.Query().Get("error")
+		}
+		fmt.Fprintf(w, `{"id":%q,"fence":"1","heldFor":3600}`, r.URL.Query().Get("id"))
+	}))
+	defer server.Close()
+	client, err := leasehold.New(leasehold.WithURL(server.URL), leasehold.WithTransport(&http.Transport{}))
 	check(t, err)
-	defer outer.Release()
-	inner, err := leasehold.Lock(outer.Context, "a", time.Minute, "mode=read")
-	check(t, err)
-	defer inner.Release()
-	_, err = leasehold.Lock(outer.Context, "a", time.Minute)
-	wantError(t, err, leasehold.ErrReentrant)
+	_, cause := strconv.Atoi("secret")
+	for want, failure := range map[string]error{
+		"*errors.errorString": errors.New("secret"),
+		"*strconv.NumError":   fmt.Errorf("key secret: %w", cause),
+	} {
+		job := client.Job("a", leasehold.Every(time.Hour), time.Minute)
+		_, err := job.TryRun(t.Context(), func(context.Context, *leasehold.JobRun) error { return failure })
+		wantError(t, err, failure)
+		if got := <-stored; got != want {
+			t.Errorf("stored %q, want %q", got, want)
+		}
+	}
 }
 
 func TestFenceIsExactAtAnySize(t *testing.T) {

@@ -129,7 +129,7 @@ func (h *Hold) release(workErr error) error {
 			// The cause is logged and not wrapped, because callers may compare with ==.
 			h.client.warn("lost "+h.claim.path, lossCause)
 		}
-		path := h.path + h.claim.releaseQuery(errors.Join(workErr, lost))
+		path := h.path + h.claim.releaseQuery(cmp.Or(workErr, lost))
 		ctx := context.WithoutCancel(h.life)
 		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
 			err := h.send(ctx, http.MethodDelete, path, time.Until(deadline)+responseGrace, nil)

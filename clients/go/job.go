@@ -74,8 +74,8 @@ func (c *Client) Job(name string, schedule Schedule, atMost time.Duration, optio
 // true. It reports false if the tick has already run, another run is in progress,
 // or the job is paused. Call it from a timer in every replica.
 //
-// It returns the error of work, joined with [ErrLost] if the run was lost. The text
-// of the error is stored in the cluster, where all who can read Leases see it.
+// It returns the error of work, joined with [ErrLost] if the run was lost. The type
+// of the error is stored in the cluster, but not its text.
 func (j *Job) TryRun(ctx context.Context, work func(context.Context, *JobRun) error) (ran bool, err error) {
 	request := j.claim
 	request.query, request.durations = maps.Clone(request.query), maps.Clone(request.durations)

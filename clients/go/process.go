@@ -16,7 +16,7 @@ import (
 const (
 	// After this time, acquisitions proceed without a registration that is still pending.
 	registrationWait = 2 * time.Second
-	// An older sidecar or a tunnel rejects every registration, so retries are rare.
+	// A proxy or a tunnel rejects every registration, so retries are rare.
 	rejectionBackoff = time.Minute
 )
 

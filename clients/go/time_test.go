@@ -217,12 +217,12 @@ func TestLoggerThatPanicsFailsNoCallAndSkipsNoRelease(t *testing.T) {
 			return grantFor(r, 10), nil
 		})))
 		check(t, err)
-		hold, err := client.Lock("a").Acquire(t.Context(), leasehold.WithWait(30))
+		hold, err := client.Lock("a").Acquire(t.Context())
 		check(t, err)
 		<-hold.Context().Done()
 		wantError(t, hold.Release(), leasehold.ErrLost)
-		if !released || log.writes != 2 {
-			t.Errorf("released: %t after %d warnings, want those of the unit and the loss", released, log.writes)
+		if !released || log.writes != 1 {
+			t.Errorf("released: %t after %d warnings, want that of the loss", released, log.writes)
 		}
 	})
 }

@@ -41,11 +41,11 @@ export class Cluster implements AsyncDisposable {
     return new Cluster(server, await connectToServer(server, { ttl: LONG_TTL }), directory);
   }
 
-  async startSidecar(ttl = LONG_TTL, { port = '0', main = MAIN } = {}): Promise<Sidecar> {
+  async startSidecar(ttl = LONG_TTL, { port = '0' } = {}): Promise<Sidecar> {
     const env = { KUBECONFIG: join(this.#directory, 'kubeconfig') };
     const program = Program.spawn(
       process.execPath,
-      [main, 'sidecar', '--port', port, '--ttl', ttl],
+      [MAIN, 'sidecar', '--port', port, '--ttl', ttl],
       env,
     );
     this.#sidecars.push(program);

@@ -2,21 +2,12 @@
  * Tests what the sidecar does when a client's process ends. The sidecar's log shows that it has seen the end, so no
  * test has to tell a release from an expiry by its speed.
  */
-import { execFile } from 'node:child_process';
-import { mkdtempDisposable, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { APIS, Driver, fenceOf, unique, type Api } from '../../harness/clients/driver.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { startReal } from './backend.ts';
 import { Cluster, untilWaitedFor, type Sidecar } from './cluster.ts';
 
-const run = promisify(execFile);
-const ROOT = join(import.meta.dirname, '../..');
-/** The last release whose sidecar has no process connections. */
-const RELEASE = '0a7593e4';
 const HOUR = 3_600_000;
 const wait = 200_000;
 
@@ -107,23 +98,5 @@ it.concurrent('every client registers again with a restarted sidecar', async () 
     await driver.program.end('SIGKILL');
     await untilEndSeen(`held lock ${name}`, second);
     await cluster.node.lock(name).acquire();
-  }
-});
-
-it.concurrent('every client works with a released sidecar', async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-released-'));
-  const archive = join(directory.path, 'source.tar');
-  await run('git', ['archive', '-o', archive, RELEASE, 'src', 'package.json'], { cwd: ROOT });
-  await run('tar', ['-xf', archive], { cwd: directory.path });
-  await symlink(join(ROOT, 'node_modules'), join(directory.path, 'node_modules'));
-  const main = join(directory.path, 'src/cli/main.ts');
-  const released = await cluster.startSidecar(undefined, { main });
-  for (const api of APIS) {
-    await using driver = start(api, released);
-    for (const name of [await acquire(driver), await acquire(driver)]) {
-      expect(await cluster.node.lock(name).tryAcquire()).toBeUndefined();
-      await driver.ok('release', { h: name });
-      await cluster.node.lock(name).acquire();
-    }
   }
 });

@@ -1,6 +1,7 @@
 /**
  * Implements `npm run test:clients [-- [--released] LANGUAGE...]`. Runs the linters and tests of each client package,
- * and then the test scenarios that all languages share. `--released` tests the packages of the newest release instead.
+ * and then the test scenarios that all languages share. `--released` runs the packages of the last release
+ * against the sidecar of this checkout.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +18,8 @@ import {
   selectedLanguages,
   type Language,
 } from '../../harness/clients/languages.ts';
-import { extractReleased, useCurrentSources } from './released-packages.ts';
+import { extract } from '../../harness/util/released-build.ts';
+import { RELEASE } from '../../harness/util/releases.ts';
 
 const { values, positionals } = parseArgs({
   options: { released: { type: 'boolean' } },
@@ -36,13 +38,11 @@ process.exitCode = results.every(Boolean) ? 0 : 1;
 
 async function checkReleased(): Promise<boolean[]> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-released-clients-'));
-  const [root, drivers] = [join(temporary.path, 'root'), join(temporary.path, 'drivers')];
-  await extractReleased(root);
-  const passed = await checkPackages('the released tests of the released package', root);
+  const [root, drivers] = [temporary.path, join(temporary.path, 'drivers')];
+  await extract(RELEASE.commit, root);
+  const passed = await checkPackages(`the tests of the package of ${RELEASE.version}`, root);
   for (const language of languages) await buildDriver(language, drivers, root);
-  passed.push(await runScenarios(['scenarios.test.ts'], { LEASEHOLD_DRIVERS: drivers }));
-  await useCurrentSources(root);
-  return [...passed, ...(await checkPackages('the released tests of the current package', root))];
+  return [...passed, await runScenarios(['scenarios.test.ts'], { LEASEHOLD_DRIVERS: drivers })];
 }
 
 async function checkPackages(title: string, root?: string): Promise<boolean[]> {

@@ -76,6 +76,16 @@ export const BREAKS: readonly Break[] = [
   { step: 'Durations for the sidecar need a unit.' },
   { step: 'Ids for the sidecar need 16 characters.' },
   { step: '`leasehold_run` exits with 79 after every loss.' },
+  { step: 'The single file for Java is gone.' },
+  { step: 'Go has no function `Lock`.' },
+  { step: 'Go refuses durations below a millisecond.' },
+  { step: "Python's `leasehold.lock()` is `Client().lock()`." },
+  { step: "Python's `current()` raises `LockLost` after a failed block." },
+  { step: 'An unfinished future as a result is an error.' },
+  { step: 'In Python, a number is always seconds.' },
+  { step: 'Replace your copies of `unless_held`.' },
+  { step: 'In Python, the last block releases.' },
+  { step: "Go and Java store only the type of a job's error." },
 
   // Kubeconfigs and command lines
   { step: 'A kubeconfig has at most 10 MiB.' },

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from functools import lru_cache
 from typing import Mapping
 
@@ -13,7 +12,6 @@ from ._errors import invalid
 from ._http import HttpTransport, Transport
 from ._job import Job
 from ._lock import Lock, ReadWriteLock
-from ._log import warn, warn_once
 from ._resource import Resource
 from ._status import Metadata
 from ._time import Duration, parameter
@@ -159,30 +157,19 @@ def lock(
     at_most: Duration | None = None,
     lock_delay: Duration | None = None,
     hold: Duration | None = None,
-    metadata: Metadata | str | None = None,
+    metadata: Metadata | None = None,
     server: str | None = None,
-    **parameters: object,
 ) -> Lock:
-    """Returns a lock of the sidecar at `LEASEHOLD_URL`. The options are those of `Client.lock`.
-
-    Other keywords are sent as parameters of the sidecar, such as `permits=4` or `mode="read"`.
-    Unlike elsewhere, a `hold` of 1000 or more without a unit is in milliseconds.
-    """
-    if "id" in parameters:
-        raise invalid("id cannot be given: two callers with the same id would both hold the lock")
-    # Released programs pass `hold` through to the sidecar, which counts bare numbers as ms.
-    if str(hold).isdigit() and int(str(hold)) >= 1000:
-        if not isinstance(hold, str):
-            warn("hold=%s of lock %r is read as milliseconds: give a unit", hold, name)
-        hold = f"{hold}ms"
-    query = _lock_query(at_most, lock_delay, hold, None if isinstance(metadata, str) else metadata)
-    if isinstance(metadata, str):
-        query["metadata"] = metadata
-    for key in parameters.keys() & {"atMost", "atLeast"}:
-        if re.fullmatch(r"[1-9]\d{0,2}", value := str(parameters[key])):
-            warn_once(f"{key}=%s is read as milliseconds. For seconds, write '%ss'.", value, value)
-    query.update((key, str(value)) for key, value in parameters.items())
-    return Lock(Client()._resource("locks", name, query, server), wait, nestable=True)
+    """Short for `Client().lock`: returns a lock of the sidecar at `LEASEHOLD_URL`."""
+    return Client().lock(
+        name,
+        wait=wait,
+        at_most=at_most,
+        lock_delay=lock_delay,
+        hold=hold,
+        metadata=metadata,
+        server=server,
+    )
 
 
 @lru_cache(maxsize=8)

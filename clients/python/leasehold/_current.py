@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Callable
 from ._context import unreleased_holds, visible_holds
 from ._event import Event
 from ._held import Held, Run
-from ._leftover import note_returned
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -17,23 +16,23 @@ def current() -> Held:
     """Returns the caller's innermost hold. This is how a decorated function gets its fence.
 
     Its `valid`, `check`, `lost` and `should_stop` also cover the holds of enclosing blocks.
-    Work that outlives a block still gets its hold, if that was lost or the block has raised.
-    So check `valid` before you conclude from `name` that the caller has a lock.
+    Raises `LockLost` in work that has outlived its block, if that was lost or has raised.
+    Raises `LookupError` if the caller has no hold.
     """
     holds = _current_holds()
     if not holds:
         raise LookupError("the caller holds no lock, leads no election and runs no job")
     if holds[-1]._released:
-        note_returned(holds[-1])
+        holds[-1].check()
     return holds[-1]
 
 
 def current_run() -> Run:
-    """Returns the job run that the caller is in."""
+    """Returns the job run that the caller is in. Raises like `current`."""
     for held in reversed(_current_holds()):
         if isinstance(held, Run):
             if held._released:
-                note_returned(held)
+                held.check()
             return held
     raise LookupError("the caller runs no job")
 
@@ -74,6 +73,14 @@ class NestedHeld(Held):
 
     def _add_to_context(self) -> None:
         self._inner._add_to_context()
+
+    def _mark_closing(self) -> None:
+        self._inner._mark_closing()
+
+    def _defer_release(self, error: BaseException | None, *ignored: object) -> bool:
+        if is_deferred := self._inner._defer_release(error, *ignored):
+            self._raise_if_lost()
+        return is_deferred
 
     def _prepare_release(self, error: BaseException | None) -> Callable[[], None] | None:
         return self._inner._prepare_release(error)

@@ -8,7 +8,6 @@ import inspect
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
 
-from ._log import warn_once
 from ._scope import Owner, ReleaseOnExit, Scoped, cancel_on_loss
 
 if TYPE_CHECKING:
@@ -40,21 +39,20 @@ def _is_unfinished(result: object) -> bool:
     try:
         return isinstance(result, (Future, asyncio.Future)) and not result.done()
     except Exception:
-        # A subclass or a proxy can raise here, and the check only serves a warning.
+        # A subclass or a proxy can raise here. Such a future only carries a value.
         return False
 
 
 def reject_deferred(result: T) -> T:
-    """Raises if `result` is work that would start only after the release.
+    """Raises if `result` is work that would run after the release.
 
-    That happens if another decorator hides a coroutine function or a generator function.
-    An unfinished future only causes a warning, because its work may not need the hold.
+    That is an unfinished future, or a coroutine or generator that another decorator has hidden.
     """
     if _is_unfinished(result):
-        warn_once(
-            "A function under a hold returned an unfinished %s, whose work continues after the "
-            "release. Wait for its result inside the function.",
-            type(result).__name__,
+        raise TypeError(
+            f"the function returned an unfinished {type(result).__name__}, whose work continues "
+            "after the release. Wait for its result inside the function. If that work needs no "
+            "lock, replace the decorator with a `with` block."
         )
     # The objects of @contextmanager and @asynccontextmanager keep their generator in `gen`.
     work = getattr(result, "gen", None) if type(result).__module__ == "contextlib" else result

@@ -16,12 +16,6 @@ from ._time import seconds
 MAX_NAME_LENGTH = 1024
 MAX_TEXT_LENGTH = 256
 
-_PARAMETERS = {
-    "locks": {"id", "wait", "hold", "metadata", "mode", "permits", "atMost", "lockDelay"},
-    "elections": {"id", "wait", "hold"},
-    "jobs": {"id", "hold", "every", "cron", "timeZone", "atMost", "atLeast", "retries"},
-}
-
 
 @dataclass(frozen=True)
 class Options:
@@ -39,8 +33,6 @@ class Options:
 
 
 def parse_options(collection: str, query: Mapping[str, str], *, on_server: bool) -> Options:
-    unknown = sorted(query.keys() - _PARAMETERS[collection])
-    _require(not unknown, f"the fake has no parameter {', '.join(unknown)}")
     options = Options(
         wait=seconds(query.get("wait", 0), "wait"),
         hold=seconds(query.get("hold", 30), "hold"),
@@ -57,8 +49,6 @@ def parse_options(collection: str, query: Mapping[str, str], *, on_server: bool)
     delay = options.lock_delay
     _require(delay % 1 == 0 and delay <= 3600, "lock_delay must be whole seconds, up to 1 hour")
     _require(not (on_server and delay), "locks of a lock server have no lock_delay")
-    _require(query.get("mode") in (None, "read", "write"), "mode must be read or write")
-    _require("mode" not in query or "permits" not in query, "set mode or permits, not both")
     if collection == "jobs":
         _check_schedule(query, options)
     return options
@@ -100,14 +90,10 @@ def _integer(query: Mapping[str, str], key: str, low: int, high: int) -> int | N
 
 def _metadata(text: str) -> Metadata:
     try:
-        metadata = json.loads(text)
+        metadata: Metadata = json.loads(text)
         compact = json.dumps(metadata, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
     except ValueError as error:
         raise invalid(f"metadata is not valid JSON: {error}") from None
-    if not isinstance(metadata, dict) or not all(
-        isinstance(value, (str, int, float)) for value in metadata.values()
-    ):
-        raise invalid("metadata must map names to strings, numbers or booleans")
     _require(
         len(compact) + 5 * compact.count(" ") <= MAX_TEXT_LENGTH,
         f"metadata has at most {MAX_TEXT_LENGTH} characters as JSON, and a space counts as 6",

@@ -7,13 +7,12 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Callable, NoReturn
 
-from . import _context, _leftover, _time
+from . import _context, _time
 from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
 from ._errors import LeaseholdError, LockLost
 from ._event import Event
 from ._interrupter import Interrupter
 from ._keepalive_threads import call_later, start_or_warn
-from ._log import warn_once
 from ._threads import in_thread
 
 if TYPE_CHECKING:
@@ -29,12 +28,14 @@ MIN_RENEW_INTERVAL = 0.05
 class Held:
     """A lock, a permit or a leader's term. It is renewed until it is released or lost.
 
-    The garbage collector never releases it. As a context manager, it is released on exit,
-    unless another block or a decorated function still uses it.
+    The garbage collector never releases it. As a context manager, it is released when its last
+    block or decorated function ends.
     A loss cancels an `async with` block, and so does an error that ends the block which acquired
     the hold. Entering a hold that has ended raises `LockLost`.
     """
 
+    name: str
+    """The name of the lock, election or job."""
     fence: int
     """The fencing token, which grows with each holder. It can exceed 64 bits."""
     lost: Event
@@ -46,7 +47,7 @@ class Held:
     """Set when the hold is lost or released, or when somebody asks for a release."""
 
     def __init__(self, claim: Claim, grant: Grant) -> None:
-        vars(self)["name"] = claim.name
+        self.name = claim.name
         self.fence = grant.fence
         self.release_reason = None
         self.lost = Event(self._remaining)
@@ -62,44 +63,20 @@ class Held:
         self._released = False
         # The type of the error that has ended the hold while it was valid.
         self._aborted_by: str | None = None
-        # The thread of a blocking acquire; None for asyncio.
-        self._thread: int | None = None
+        self._acquirer = _context.caller()
         self._last_error: LeaseholdError | None = None
         self._interrupters: list[Interrupter] = []
         # The task or thread of each open block. A list, because its operations are atomic.
         self._open_blocks: list[object] = []
+        # Set when the last block has ended, so that no new one starts before the release.
+        self._is_closing = False
         # What `current()` returns instead, if the hold was acquired inside the blocks of others.
         self._nested_view: Held | None = None
         self._apply(grant)
 
     @property
-    def name(self) -> str:
-        """The name of the lock, election or job. Only `valid` shows whether it is still held."""
-        _leftover.warn_if_unchecked(self, self._name)
-        return self._name
-
-    @name.setter
-    def name(self, name: str) -> None:
-        vars(self)["name"] = name
-
-    @name.deleter
-    def name(self) -> None:
-        vars(self).pop("name", None)
-
-    @property
-    def _name(self) -> str:
-        """The name without the warning. `vars()` and `mock.patch` expect it under "name"."""
-        try:
-            name: str = vars(self)["name"]
-        except KeyError:
-            # This error makes a nested view fall back to the name of its hold.
-            raise AttributeError("name") from None
-        return name
-
-    @property
     def valid(self) -> bool:
         """Whether this process still holds it. Reads the clock, so it is right after a pause."""
-        _leftover.note_checked(self)
         return self._remaining() > 0
 
     @property
@@ -123,24 +100,28 @@ class Held:
     def check(self) -> None:
         """Raises `LockLost` unless the hold is valid."""
         if not self.valid:
-            self._raise_if_lost()
-            cause = f", because its block raised {self._aborted_by}" if self._aborted_by else ""
-            raise LockLost("EXPIRED", f"{self._name!r} was released{cause}", 410)
+            self._raise_ended()
 
     def release(self) -> None:
-        """Releases the hold, from any thread. Raises `LockLost` if it was lost. Idempotent."""
-        self._exit(None)
+        """Releases the hold, from any thread. Raises `LockLost` if it was lost. Idempotent.
+
+        If the hold was passed to another task or thread that is in a block of it, this only sets
+        `should_stop`. The last block then releases the hold.
+        """
+        if not self._defer_release(None, self._acquirer):
+            self._exit(None)
 
     async def release_async(self) -> None:
         """Like `release`. The release completes even if the task is cancelled."""
-        await self._exit_async(None)
+        if not self._defer_release(None, self._acquirer):
+            await self._exit_async(None)
 
     def __enter__(self) -> Self:
-        if not self.valid:
-            if not self._open_blocks:
-                self.release()
-            self.check()
         self._open_block()
+        if self._is_closing or not self.valid:
+            if self._close_block():
+                self._exit(None)
+            self._raise_ended()
         self._add_to_context()
         return self
 
@@ -156,12 +137,12 @@ class Held:
             self._check_block()
 
     async def __aenter__(self) -> Self:
-        if not self.valid:
-            if not self._open_blocks:
-                await self.release_async()
-            self.check()
-        self._interrupters.append(Interrupter(self.lost))
         self._open_block()
+        if self._is_closing or not self.valid:
+            if self._close_block():
+                await self._exit_async(None)
+            self._raise_ended()
+        self._interrupters.append(Interrupter(self.lost))
         self._add_to_context()
         return self
 
@@ -178,8 +159,7 @@ class Held:
             self._check_block()
 
     def __repr__(self) -> str:
-        valid = self._remaining() > 0  # Logging a hold does not count as checking it.
-        return f"<{type(self).__name__} {self._name!r} fence={self.fence} valid={valid}>"
+        return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a hold cannot be copied or sent to another process: pass its fence")
@@ -206,7 +186,34 @@ class Held:
             # A generator or an exit stack can move to another thread or task.
             with suppress(IndexError):
                 self._open_blocks.pop()
+        if self._open_blocks:
+            return False
+        # Another thread may be entering. It then either sees the flag, or its block is seen here.
+        self._mark_closing()
         return not self._open_blocks
+
+    def _mark_closing(self) -> None:
+        self._is_closing = True
+
+    def _defer_release(self, error: BaseException | None, *ignored: object) -> bool:
+        """Leaves the release to the last block, if other tasks or threads are in one.
+
+        The caller's own blocks do not count: one of them may be in a generator that never resumes.
+        """
+        own = (_context.caller(), *ignored)
+
+        def has_others() -> bool:
+            return any(block not in own for block in self._open_blocks.copy())
+
+        if _is_failure(error) or not self.valid:
+            return False
+        if not has_others():
+            self._mark_closing()  # See `_close_block`.
+            if not has_others():
+                return False
+        _context.remove(self)
+        self.should_stop.set()
+        return True
 
     @property
     def _has_failed(self) -> bool:
@@ -221,7 +228,7 @@ class Held:
 
     def _abort(self, error: BaseException | None) -> None:
         """Stops the blocks of other tasks if `error` ends the hold, as in a branch of `gather`."""
-        if error is None or isinstance(error, GeneratorExit) or not self.valid:
+        if not _is_failure(error) or not self.valid:
             return
         self._aborted_by = type(error).__name__
         # The caller may have left a block open in a generator, and is already handling the error.
@@ -238,6 +245,15 @@ class Held:
             return False
         self._interrupters.remove(candidates[-1])
         return candidates[-1].stop(error)
+
+    def _leave(self, error: BaseException | None) -> None:
+        """Follows the block or decorated function that has acquired the hold."""
+        if not self._defer_release(error):
+            self._exit(error)
+
+    async def _leave_async(self, error: BaseException | None) -> None:
+        if not self._defer_release(error):
+            await self._exit_async(error)
 
     def _exit(self, error: BaseException | None) -> None:
         """Releases the hold. An error of the work takes precedence over `LockLost`."""
@@ -262,22 +278,16 @@ class Held:
         if self._released:
             return None
         self._released = True
-        if self._open_blocks and not self._has_failed:
-            self._warn_of_other_blocks()
         # Everybody who can read Leases sees the failure of a job, so the message is left out.
         cause = error if error is not None else self._endings[0]
         failure = None if cause is None else type(cause).__name__
         timeout = RELEASE_TIMEOUT if was_valid else WITHDRAW_TIMEOUT
         return lambda: self._claim.release(failure, timeout)
 
-    def _warn_of_other_blocks(self) -> None:
-        caller = _context.caller()
-        if any(block != caller for block in self._open_blocks.copy()):
-            warn_once(
-                "%r was released while another task or thread was in a block of its hold. That "
-                "work continues without the lock: wait for it first, as asyncio.TaskGroup does.",
-                self._name,
-            )
+    def _raise_ended(self) -> NoReturn:
+        self._raise_if_lost()
+        cause = f", because its block raised {self._aborted_by}" if self._aborted_by else ""
+        raise LockLost("EXPIRED", f"{self.name!r} was released{cause}", 410)
 
     def _raise_if_lost(self) -> None:
         if self._endings and (loss := self._endings[0]):
@@ -288,7 +298,7 @@ class Held:
         if self._endings:
             return 0
         if not self._claim.process.is_current:
-            self._end(forked(self._name))
+            self._end(forked(self.name))
             return 0
         if self._owner and self._owner.fd is None:
             self._lose("the program has closed the descriptor of its connection to the sidecar")
@@ -297,7 +307,7 @@ class Held:
         if remaining > 0 and not self.lost._is_set:
             return remaining
         reason = self._expiry_reason()
-        self._end(LockLost("LOST", f"{self._name!r} expired while the work ran: {reason}", 410))
+        self._end(LockLost("LOST", f"{self.name!r} expired while the work ran: {reason}", 410))
         return 0
 
     def _expiry_reason(self) -> str:
@@ -311,7 +321,7 @@ class Held:
         return f"{at_most}the process was paused or too busy to renew it"
 
     def _lose(self, reason: str) -> None:
-        self._end(LockLost("LOST", f"{self._name!r} was lost: {reason}", 410))
+        self._end(LockLost("LOST", f"{self.name!r} was lost: {reason}", 410))
 
     def _end(self, loss: LockLost | None) -> None:
         self._endings.append(loss)
@@ -390,6 +400,11 @@ class Run(Held):
             raise LeaseholdError("API_ERROR", f"the run of {claim.name!r} has no tick", 500)
         self.tick = grant.tick
         self.try_number = grant.try_number
+
+
+def _is_failure(error: BaseException | None) -> bool:
+    """`GeneratorExit` only means that the consumer needs no more items."""
+    return error is not None and not isinstance(error, GeneratorExit)
 
 
 def _renewal_time(grant: Grant) -> float:

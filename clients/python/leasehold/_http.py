@@ -162,8 +162,8 @@ class HttpTransport:
 
     def _read_headers(self, response: http.client.HTTPResponse) -> None:
         ttl = response.headers.get("Leasehold-Ttl", "")
-        is_number = re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", ttl)
-        current_process().ttls[self.url] = float(ttl) if is_number else 0
+        if re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", ttl):
+            current_process().ttls[self.url] = float(ttl)
         own = self._process_connection()
         if own and own.id == response.headers.get("Leasehold-Process-Unknown"):
             own.unknown = True

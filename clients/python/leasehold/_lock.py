@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import threading
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -28,12 +27,8 @@ class Lock(Scoped):
     lock was lost. A loss also cancels an `async with` block or a decorated coroutine.
     """
 
-    def __init__(
-        self, resource: Resource, wait: Duration | None, *, nestable: bool = False
-    ) -> None:
-        """If `nestable`, even a further exclusive hold is requested from the sidecar."""
+    def __init__(self, resource: Resource, wait: Duration | None) -> None:
         super().__init__()
-        self._nestable = nestable
         self.name = resource.name
         self._resource = resource
         self._wait = wait_seconds(wait)
@@ -44,7 +39,7 @@ class Lock(Scoped):
         try:
             return acquire(claim, seconds, Held)
         except LockTimeout:
-            self._explain_timeout(claim)
+            self._reject_reentry(claim)
             raise
 
     async def acquire_async(self, wait: Duration | EllipsisType | None = ...) -> Held:
@@ -53,7 +48,7 @@ class Lock(Scoped):
         try:
             return await acquire_async(claim, seconds, Held)
         except LockTimeout:
-            self._explain_timeout(claim)
+            self._reject_reentry(claim)
             raise
 
     def try_acquire(self) -> Held | None:
@@ -101,17 +96,15 @@ class Lock(Scoped):
         seconds = self._wait if wait is ... else wait_seconds(wait)
         claim = self._resource.new_claim()
         holds = holds_of_caller(claim)
-        if holds and not self._nestable:
-            if not all(_is_shared(each) for each in (claim, *(held._claim for held in holds))):
-                raise reentrant(self.name)
-            # Waiting could deadlock: behind a writer, or with others that also hold a permit.
-            return claim, 0
-        # Released programs start threads under a lock that then wait for the same lock.
-        waits_for_itself = any(held._thread in (None, threading.get_ident()) for held in holds)
-        return claim, 0 if waits_for_itself else seconds
+        if not holds:
+            return claim, seconds
+        if not all(_is_shared(each) for each in (claim, *(held._claim for held in holds))):
+            raise reentrant(self.name)
+        # Waiting could deadlock: behind a writer, or with others that also hold a permit.
+        return claim, 0
 
-    def _explain_timeout(self, claim: Claim) -> None:
-        if (self._wait > 0 or not self._nestable) and holds_of_caller(claim):
+    def _reject_reentry(self, claim: Claim) -> None:
+        if holds_of_caller(claim):
             raise reentrant(self.name) from None
 
 

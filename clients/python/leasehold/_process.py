@@ -29,7 +29,7 @@ class Process:
         """The latest attempt to register at each sidecar URL."""
         self.registered: list[ProcessConnection] = []
         self.ttls: dict[str, float] = {}
-        """The TTL of each sidecar URL that has responded, or 0 if it states none."""
+        """The TTL of each sidecar URL that has responded."""
         self.pending_keepalives: deque[Callable[[], None]] = deque()
         self.keepalives_scheduled = False
         self.has_forked = False

@@ -15,7 +15,7 @@ from ._event import Event
 from ._log import warn
 from ._process import has_children
 
-# Seconds until the next registration, after an older sidecar or a tunnel has caused a rejection.
+# Seconds until the next registration, after a proxy or a tunnel has caused a rejection.
 REJECTION_BACKOFF = 60.0
 
 

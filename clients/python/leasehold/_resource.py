@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Callable, Mapping, TypeVar
@@ -84,7 +83,6 @@ def acquire(claim: Claim, wait: float, hold_class: type[H]) -> H:
     held = None
     try:
         held = hold_class(claim, claim.acquire(wait))
-        held._thread = threading.get_ident()
         held._start()
         link_to_enclosing(held)
     except BaseException as error:

@@ -34,7 +34,7 @@ def cancel_on_loss(held: Held) -> Generator[None, None, None]:
 
 @dataclass
 class Owner:
-    """Like `with held`, but releases even if work in the background is still in a block of it."""
+    """Like `with held`, but an error releases it even if other work is still in a block of it."""
 
     held: Held
 
@@ -43,14 +43,14 @@ class Owner:
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self.held._close_block()
-        self.held._exit(error)
+        self.held._leave(error)
 
     async def __aenter__(self) -> Held:
         return await self.held.__aenter__()
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self.held._close_block()
-        await self.held._exit_async(None if self.held._stop_interrupter(error) else error)
+        await self.held._leave_async(None if self.held._stop_interrupter(error) else error)
 
 
 @dataclass
@@ -65,7 +65,7 @@ class ReleaseOnExit:
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self.held._close_block()
-        await self.held._exit_async(error)
+        await self.held._leave_async(error)
 
 
 @dataclass(eq=False)
@@ -109,7 +109,7 @@ class Scoped(ABC):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        self._pop_block(sys._getframe(1)).held._exit(error)
+        self._pop_block(sys._getframe(1)).held._leave(error)
 
     async def __aenter__(self) -> Held:
         frame = sys._getframe(1)
@@ -125,7 +125,7 @@ class Scoped(ABC):
         interrupted = block.interrupter is not None and block.interrupter.stop(error)
         # A request to resign is no error for the caller, but it has cut the leader's work short.
         block.held._abort(error)
-        await block.held._exit_async(None if interrupted else error)
+        await block.held._leave_async(None if interrupted else error)
         return interrupted
 
     def _push_block(self, block: _Block) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
-from unittest import mock
 
 import pytest
 from support import TIMEOUT, eventually_async, forever, in_background
@@ -89,35 +89,204 @@ def test_an_error_does_not_cancel_the_owner_through_a_block_in_its_suspended_gen
     asyncio.run(main())
 
 
-def test_a_normal_release_warns_once_of_a_branch_and_lets_it_finish(fake, caplog):
+def by_block(lock, start):
+    with lock as held:
+        start(held)
+
+
+def by_block_of_the_hold(lock, start):
+    with lock.acquire() as held:
+        start(held)
+
+
+def by_decorator(lock, start):
+    lock(lambda: start(leasehold.current()))()
+
+
+def by_closed_generator(lock, start):
+    @lock
+    def rows():
+        yield start(leasehold.current())
+
+    generator = rows()
+    next(generator)
+    generator.close()
+
+
+def by_release(lock, start):
+    held = lock.acquire()
+    start(held)
+    held.release()
+
+
+def by_release_of_current(lock, start):
+    with lock:
+        start(leasehold.current())
+        leasehold.current().release()
+
+
+def by_async_block(lock, start):
     async def main():
-        released = asyncio.Event()
+        async with lock as held:
+            start(held)
+
+    asyncio.run(main())
+
+
+def by_async_decorator(lock, start):
+    @lock
+    async def main():
+        start(leasehold.current())
+
+    asyncio.run(main())
+
+
+def by_async_generator(lock, start):
+    @lock
+    async def rows():
+        yield start(leasehold.current())
+
+    async def main():
+        return [row async for row in rows()]
+
+    asyncio.run(main())
+
+
+def by_release_async(lock, start):
+    async def main():
+        held = await lock.acquire_async()
+        start(held)
+        await held.release_async()
+
+    asyncio.run(main())
+
+
+class Worker:
+    """A thread that stays in a block of a hold until `finish`."""
+
+    def start(self, held):
+        self.held, self.resumed, entered = held, threading.Event(), threading.Event()
+
+        def work():
+            with held:
+                entered.set()
+                self.resumed.wait(TIMEOUT)
+                held.check()
+
+        self.outcome = in_background(work)
+        assert entered.wait(TIMEOUT)
+
+    def finish(self):
+        self.resumed.set()
+        self.outcome.result(TIMEOUT)
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("program", [each for key, each in globals().items() if key[:3] == "by_"])
+def test_the_last_block_releases_if_another_thread_is_in_one(client, name, program, is_nested):
+    lock, worker = client.lock(name), Worker()
+    with client.lock(f"{name}/outer") if is_nested else nullcontext():
+        program(lock, worker.start)
+        assert lock.try_acquire() is None
+        worker.finish()
+    assert not lock.status().held
+
+
+def test_a_term_and_a_run_last_until_their_last_block_ends(fake):
+    election, job = fake.election("leader"), fake.job("job", every=60, at_most=60)
+    for resource, run in ((election, election.run), (job, job.try_run)):
+        worker = Worker()
+        run(worker.start)
+        assert resource.status().held
+        worker.finish()
+        assert not resource.status().held
+
+
+def test_a_task_keeps_the_lock_after_the_owner_has_left_and_is_asked_to_stop(fake):
+    async def main():
+        resumed = asyncio.Event()
         async with fake.lock("x") as held:
-            branch = await start_branch(held, released.wait)
-        released.set()
+            branch = await start_branch(held, resumed.wait)
+        assert (held.valid, bool(held.should_stop)) == (True, True)
+        with pytest.raises(leasehold.LockTimeout):  # The owner has left, so it waits like a rival.
+            await fake.lock("x").acquire_async(wait=0)
+        resumed.set()
         await branch
+        assert not fake.lock("x").status().held
 
     asyncio.run(main())
-    asyncio.run(main())
-    assert caplog.text.count("continues without the lock") == 1
 
 
-def test_an_early_release_in_the_callers_own_blocks_causes_no_warning(fake, caplog):
-    with fake.lock("x") as held, held:
-        held.release()
-    assert not caplog.text
+@pytest.mark.parametrize("ending", ["loss", "error"])
+def test_a_failure_releases_at_once_although_another_thread_is_in_a_block(fake, ending):
+    def start(held):
+        worker.start(held)
+        if ending == "error":
+            raise KeyError
+        fake.lose("x")
+
+    worker = Worker()
+    with pytest.raises(KeyError if ending == "error" else leasehold.LockLost):
+        by_block(fake.lock("x"), start)
+    assert not fake.lock("x").status().held
+    with pytest.raises(leasehold.LockLost):
+        worker.finish()
 
 
-@pytest.mark.parametrize(
-    ("ending", "seen"), [("loss", "inner"), ("error", "inner"), ("release", "outer")]
-)
-def test_only_the_leftover_work_of_a_failed_hold_still_sees_it(fake, ending, seen):
-    with fake.election("outer") as term:
+@pytest.mark.parametrize("program", [by_block, by_block_of_the_hold, by_release])
+def test_no_block_starts_between_the_end_of_the_last_one_and_the_release(fake, program):
+    outcomes = []
+
+    def start(held):
+        def prepare_release(error):
+            del held._prepare_release
+            outcomes.append(in_background(held.__enter__).exception(TIMEOUT))
+            return held._prepare_release(error)
+
+        held._prepare_release = prepare_release
+
+    program(fake.lock("x"), start)
+    assert [type(each) for each in outcomes] == [leasehold.LockLost]
+    assert not fake.lock("x").status().held
+
+
+def test_an_early_release_does_not_wait_for_the_blocks_of_the_acquirer(fake):
+    for release in (lambda: held.release(), lambda: in_background(held.release).result(TIMEOUT)):
+        with fake.lock("x") as held, held:
+            release()
+            assert not fake.lock("x").status().held
+
+
+@pytest.mark.parametrize("ending", ["loss", "error"])
+@pytest.mark.parametrize("is_nested", [False, True])
+def test_current_raises_only_in_the_leftover_work_of_a_failed_hold(fake, ending, is_nested):
+    with fake.election("outer") if is_nested else nullcontext() as term:
         left_over = end_block(fake, ending)
-        held = left_over.run(leasehold.current)
-        assert (held.name, held.valid) == (seen, seen == "outer")
-        assert leasehold.current() is term
-        assert contextvars.copy_context().run(leasehold.current) is term
+        with pytest.raises(leasehold.LockLost, match="inner") as caught:
+            left_over.run(leasehold.current)
+        # `suppress(LookupError)` must not let the work go on without the lock.
+        assert not isinstance(caught.value, LookupError)
+        if is_nested:
+            assert leasehold.current() is term
+            assert contextvars.copy_context().run(leasehold.current) is term
+
+
+def test_after_a_normal_release_current_returns_the_enclosing_hold(fake):
+    with fake.election("outer") as term:
+        assert end_block(fake, "release").run(leasehold.current) is term
+
+
+def test_current_run_raises_in_the_leftover_work_of_a_failed_run(fake):
+    contexts = []
+
+    def work(_):
+        contexts.append(contextvars.copy_context())
+        raise KeyError
+
+    with suppress(KeyError):
+        fake.job("x", every=60, at_most=60).try_run(work)
+    with pytest.raises(leasehold.LockLost):
+        contexts[0].run(leasehold.current_run)
 
 
 @pytest.mark.parametrize("ending", ["loss", "error"])
@@ -125,7 +294,8 @@ def test_leftover_work_can_take_the_lock_itself(fake, ending):
     def retry():
         with fake.lock("inner"):
             leasehold.current().check()
-        assert not leasehold.current().valid
+        with pytest.raises(leasehold.LockLost):
+            leasehold.current()
 
     end_block(fake, ending).run(retry)
 
@@ -157,45 +327,3 @@ def test_a_chain_of_failing_tasks_does_not_collect_their_holds(fake):
     for _ in range(10):
         context = context.run(end_block, fake, "error")
     assert len(context.run(leasehold._context.visible_holds)) <= 2
-
-
-def current_name():
-    return leasehold.current().name
-
-
-@pytest.mark.parametrize("ending", ["loss", "error"])
-@pytest.mark.parametrize("is_nested", [False, True])
-def test_the_name_of_an_unchecked_leftover_hold_causes_one_warning(fake, caplog, ending, is_nested):
-    with fake.election("outer") if is_nested else nullcontext():
-        for _ in range(2):
-            assert end_block(fake, ending).run(current_name) == "inner"
-    assert caplog.text.count("held.valid and held.name == 'inner'") == 1
-
-
-def test_only_a_check_by_the_same_work_after_the_release_prevents_the_warning(fake, caplog):
-    with suppress(KeyError), fake.lock("x") as held:
-        assert leasehold.current().valid
-        by_valid, by_check, careless = (contextvars.copy_context() for _ in range(3))
-        raise KeyError
-    assert not by_valid.run(lambda: leasehold.current().valid)
-    with pytest.raises(leasehold.LockLost):
-        by_check.run(lambda: leasehold.current().check())
-    assert "valid=False" in careless.run(lambda: repr(leasehold.current()))
-    assert held.name == by_valid.run(current_name) == by_check.run(current_name)
-    assert not caplog.text
-    careless.run(current_name)
-    assert "Check valid first" in caplog.text
-
-
-@pytest.mark.parametrize("is_nested", [False, True])
-def test_the_name_can_be_patched_and_is_restored(fake, is_nested):
-    with fake.election("outer") if is_nested else nullcontext(), fake.lock("x") as held:
-        for target in (held, leasehold.current()):
-            with mock.patch.object(target, "name", "patched"):
-                assert target.name == current_name() == "patched"
-            assert target.name == current_name() == "x"
-
-
-def test_vars_contains_the_name(fake):
-    with fake.lock("x") as held:
-        assert vars(held)["name"] == "x"

@@ -163,40 +163,18 @@ def test_errors_survive_pickling_and_holds_refuse_it(fake):
         pickle.dumps(held)
 
 
-def test_the_module_function_takes_the_parameters_of_the_sidecar(client, name):
-    with leasehold.lock(name, "60s", permits="2", hold="60000", metadata='{"a": 1}') as held:
+def test_the_module_function_is_the_lock_of_a_default_client(client, name):
+    with leasehold.lock(name, "60s", metadata={"a": 1}) as held:
         assert isinstance(held.lost, threading.Event)
         assert client.lock(name).status().holders[0].metadata == {"a": 1}
-    with pytest.raises(leasehold.LeaseholdError) as caught, leasehold.lock(name, colour="red"):
-        pass
-    assert (caught.value.code, caught.value.status) == ("INVALID_ARGUMENT", 400)
-
-
-def test_the_module_function_nests_only_if_it_need_not_wait(client, name):
-    with leasehold.lock(name, permits="2"), leasehold.lock(name, permits="2"):
-        with pytest.raises(leasehold.ReentrantError):
-            leasehold.lock(name, None, permits="2").acquire()
-        with pytest.raises(leasehold.LockTimeout):
-            leasehold.lock(name, "0", permits="2").acquire()
-
-
-def test_a_fixed_id_is_rejected(fake):
-    with pytest.raises(leasehold.InvalidArgument, match="id cannot be given"):
-        leasehold.lock("x", id="nightly")
-
-
-def test_a_large_numeric_hold_is_reported_as_milliseconds(fake, caplog):
-    leasehold.lock("x", hold=3600)
-    assert "read as milliseconds" in caplog.text
-
-
-def test_a_thread_that_inherits_the_context_of_a_holder_waits_for_the_lock(fake):
-    lock = leasehold.lock("x", wait=TIMEOUT)
-    with lock:
         context = contextvars.copy_context()
-        waiter = in_background(lambda: context.run(lock.acquire))
-        eventually(lambda: waiter.done() or lock.status().waiting)
-    waiter.result(TIMEOUT).release()
+        waiter = in_background(lambda: context.run(leasehold.lock(name).acquire))
+        assert isinstance(waiter.exception(TIMEOUT), leasehold.ReentrantError)
+
+
+@pytest.mark.parametrize("option", ["hold", "at_most", "lock_delay"])
+def test_the_module_function_reads_a_number_as_seconds(option):
+    assert list(leasehold.lock("x", **{option: 3600})._resource.query.values()) == ["3600000ms"]
 
 
 def test_an_exit_stack_leaves_its_block_after_an_early_release(fake):

@@ -1,4 +1,4 @@
-"""Likely mistakes cause one warning, because a correct program could do the same."""
+"""Likely mistakes cause an error, or one warning if they can lose no update."""
 
 from __future__ import annotations
 
@@ -42,24 +42,25 @@ def test_calls_that_do_not_block_the_event_loop_cause_no_warning(fake, caplog):
 
 
 @pytest.mark.parametrize("kind", ["lock", "job"])
-@pytest.mark.parametrize("is_done", [False, True])
-def test_only_an_unfinished_future_as_a_result_causes_a_warning(fake, caplog, kind, is_done):
+def test_only_an_unfinished_future_as_a_result_is_an_error(fake, kind):
+    def scope(name):
+        return fake.lock(name) if kind == "lock" else fake.job(name, every=60, at_most=60)
+
     future = Future()
-    if is_done:
-        future.set_result(None)
-    for name in "ab":
-        scope = fake.lock(name) if kind == "lock" else fake.job(name, every=60, at_most=60)
-        assert scope(lambda: future)() is future
-    assert caplog.text.count("unfinished Future") == (not is_done)
+    with pytest.raises(TypeError, match="unfinished Future"):
+        scope("a")(lambda: future)()
+    assert not scope("a").status().held
+    future.set_result(None)
+    assert scope("b")(lambda: future)() is future
 
 
-def test_an_unfinished_task_as_a_result_causes_a_warning(fake, caplog):
+def test_an_unfinished_task_as_a_result_is_an_error(fake):
     @fake.lock("x")
     async def start():
         return asyncio.ensure_future(asyncio.Event().wait())
 
-    asyncio.run(start())
-    assert "unfinished Task" in caplog.text
+    with pytest.raises(TypeError, match="unfinished Task"):
+        asyncio.run(start())
 
 
 def test_a_future_that_cannot_be_inspected_is_returned(fake):
@@ -85,8 +86,8 @@ def test_a_log_filter_that_raises_fails_no_call_and_skips_no_release(fake, monke
     monkeypatch.setattr(logging.getLogger("leasehold"), "filters", [broken])
     asyncio.run(main())
     assert not fake.lock("x").status().held
-    # The unit, the blocking wait, and the release from another thread.
-    assert len(records) == 3
+    # The unit, and the blocking wait.
+    assert len(records) == 2
 
 
 def use(client, name, kind, **options):
@@ -121,13 +122,6 @@ def test_milliseconds_in_place_of_seconds_cause_one_warning(client, name, caplog
 def test_days_and_text_without_a_unit_are_rejected(client, name, kind, option, value):
     with pytest.raises(leasehold.InvalidArgument, match=option):
         use(client, name, kind, **{option: value})
-
-
-def test_seconds_in_a_parameter_of_the_sidecar_cause_a_warning(caplog):
-    leasehold.lock("x", atMost="30s", atLeast=5000)
-    assert not caplog.text
-    leasehold.lock("x", atMost=30)
-    assert "atMost=30 is read as milliseconds. For seconds, write '30s'" in caplog.text
 
 
 def test_the_fake_limits_holds_and_waits_like_one_sidecar(fake):

@@ -7,8 +7,6 @@ import re
 import select
 import sys
 import threading
-from contextlib import suppress
-from contextvars import copy_context
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
@@ -49,19 +47,16 @@ def test_locks(fake):
     send_async.assert_awaited_once_with("b", fence=3)
 
 
-def test_leftover_work_that_checks_valid_takes_the_lock_once_without_a_warning(fake, caplog):
-    unless_held = run_block("Take a lock unless the caller has it")["unless_held"]
-    lock = fake.lock("account")
-
-    def deposit():
-        with unless_held(lock), unless_held(lock):
-            leasehold.current().check()
-
-    with suppress(KeyError), lock:
-        left_over = copy_context()
-        raise KeyError
-    left_over.run(deposit)
-    assert not caplog.text
+def test_a_function_that_gets_the_hold_works_only_under_it(fake):
+    book = Mock(side_effect=lambda *_, fence: held.append(fake.lock("account").status().held))
+    held = []
+    block = run_block("Call a function under the lock", client=fake, book=book)
+    block["pay"](100, 1)
+    with fake.lock("account") as released:
+        pass
+    with pytest.raises(leasehold.LockLost):
+        block["withdraw"](released, 100)
+    assert held == [True, True]
 
 
 def test_leader_election(fake):

@@ -1,19 +1,18 @@
+import dev.leasehold.Hold;
 import dev.leasehold.LeaseholdClient;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 
-/** Ends internal threads of both clients. The server ignores the first request for each lock named "slow...". */
+/** Ends the threads of the HTTP client. The server ignores the first request for the lock "slow". */
 final class DeadThreads {
     private static final Duration WAIT = Duration.ofDays(1);
 
     public static void main(String[] arguments) throws Exception {
         LeaseholdClient client = LeaseholdClient.create();
-        endSelectorsDuring(client, () -> client.lock("slow-package").acquire(WAIT)).close();
-        Leasehold held = endSelectorsDuring(client, () -> new Leasehold("slow-file", WAIT));
-        System.out.println("valid: " + held.valid());
-        while (!endThreadsIn("Leasehold", "renew")) Thread.yield();
-        System.out.println("valid: " + held.valid());
+        try (Hold hold = endSelectorsDuring(client, () -> client.lock("slow").acquire(WAIT))) {
+            System.out.println("valid: " + hold.isValid());
+        }
     }
 
     private static <T> T endSelectorsDuring(LeaseholdClient client, Callable<T> acquire) throws Exception {

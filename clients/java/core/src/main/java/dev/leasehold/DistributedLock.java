@@ -70,9 +70,9 @@ public final class DistributedLock {
 
     /**
      * {@linkplain #acquire(Duration) Acquires} the lock, runs the task on this thread, and releases
-     * the lock. The task is interrupted if the lock is lost. If it returns a future, the lock is
-     * released without waiting for that.
+     * the lock. The task is interrupted if the lock is lost.
      *
+     * @throws IllegalStateException if the task returns an unfinished future, whose work has no lock
      * @throws LockLostException if the lock was lost, unless the task throws an exception of its own
      */
     public <T, E extends Exception> T call(Duration timeout, Task<T, E> task) throws E, InterruptedException {

@@ -192,10 +192,6 @@ public class Hold implements AutoCloseable {
         return stopRequest.subscribe();
     }
 
-    final void warnOnce(String kind, String message) {
-        sidecar.warnOnce(kind, message);
-    }
-
     final void requestRelease(String reason) {
         releaseRequest.fire(reason);
     }

@@ -22,8 +22,8 @@ public final class Job {
 
     /**
      * Runs the latest tick on this thread, however late, unless it has already run. The action is
-     * interrupted if the run is lost or exceeds {@code atMost}. If the action throws, the start of
-     * the exception's text is stored in the Lease. The run is done when the action returns, so the
+     * interrupted if the run is lost or exceeds {@code atMost}. If the action throws, the class of
+     * the exception is stored in the Lease. The run is done when the action returns, so the
      * action must wait for the futures that it starts.
      *
      * @return false if the tick has run or is running, an earlier run has not ended, or the job is paused

@@ -30,7 +30,7 @@ import java.util.regex.Pattern;
 final class ProcessConnection {
     /** After this time, acquisitions proceed without a registration that is still pending. */
     private static final Duration REGISTRATION_WAIT = Duration.ofSeconds(2);
-    /** An older sidecar or a tunnel rejects every registration, so retries are rare. */
+    /** A proxy or a tunnel rejects every registration, so retries are rare. */
     private static final Duration REJECTION_BACKOFF = Duration.ofMinutes(1);
     private static final int TIMEOUT_MILLIS = 30_000;
     private static final int MAX_HEAD_LENGTH = 8_192;

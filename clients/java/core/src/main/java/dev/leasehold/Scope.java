@@ -6,8 +6,6 @@ import java.util.concurrent.Future;
 
 /** Runs work on the calling thread, interrupts it if its hold is lost, and then releases the hold. */
 final class Scope {
-    /** The sidecar stores no more of the error of a job. */
-    private static final int MAX_FAILURE_LENGTH = 512;
     /** Work that still runs this long after its interrupt is logged. */
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
@@ -35,10 +33,10 @@ final class Scope {
             result = task.call(hold);
         } catch (Throwable error) {
             ended = true;
-            String failure = error.toString();
             boolean stoppedByScope = interrupter.end() && error instanceof InterruptedException;
             try {
-                hold.close(failure.substring(0, Math.min(failure.length(), MAX_FAILURE_LENGTH)));
+                // Everybody who can read Leases sees the failure of a job, and a message can quote secrets.
+                hold.close(error.getClass().getName());
             } catch (LockLostException lost) {
                 if (stoppedByScope) throw lost;
                 error.addSuppressed(lost);
@@ -57,9 +55,9 @@ final class Scope {
         }
         hold.close();
         if (unfinished) {
-            hold.warnOnce("future", "The task of " + hold + " returned an unfinished future, whose work continues"
-                    + " after the release. Call get() on it inside the task, or use acquire() and detach(), and close"
-                    + " the hold when the future completes.");
+            throw new IllegalStateException("The task of " + hold + " returned an unfinished future, whose work"
+                    + " continues after the release. Call get() on it inside the task, or use acquire() and detach(),"
+                    + " and close the hold when the future completes.");
         }
         return result;
     }

@@ -8,8 +8,6 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
 /** The operations of the sidecar, with their retries, timeouts and errors. */
@@ -32,7 +30,6 @@ final class Sidecar {
 
     final Transport transport;
     final Clock clock;
-    private final Set<String> warned = ConcurrentHashMap.newKeySet();
 
     Sidecar(Transport transport, Clock clock) {
         this.transport = transport;
@@ -136,11 +133,6 @@ final class Sidecar {
         Map<String, String> parameters = reason.isEmpty() ? Map.of() : Map.of("reason", reason);
         Request request = new Request(Operation.REQUEST_RELEASE, resource, null, parameters, REQUEST_TIMEOUT);
         return sendTwice(request, body -> ((BigDecimal) body.get("holders")).intValue());
-    }
-
-    /** Reports a likely mistake of this kind once per client. */
-    void warnOnce(String kind, String message) {
-        if (warned.add(kind)) Log.warn(message);
     }
 
     private Request acquireRequest(

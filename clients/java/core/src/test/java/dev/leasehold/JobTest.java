@@ -31,10 +31,10 @@ class JobTest {
     }
 
     @Test
-    void aFailedRunIsRecordedAndRepeatedOnlyWithRetries() throws Exception {
+    void aFailedRunIsRecordedWithoutItsMessageAndRepeatedOnlyWithRetries() throws Exception {
         assertThrows(IOException.class, () -> job.tryRun(run -> { throw new IOException("disk full"); }));
         assertEquals(
-                Map.of("outcome", "failed", "error", "java.io.IOException: disk full"),
+                Map.of("outcome", "failed", "error", "java.io.IOException"),
                 fixture.requests(Operation.RELEASE).get(0).parameters());
         assertFalse(job.tryRun(runs::add));
         assertTrue(job.withRetries(1).tryRun(runs::add));

@@ -30,22 +30,22 @@ class MistakesTest {
     }
 
     @Test
-    void anUnfinishedFutureAsTheResultCausesOneWarningPerClient() throws Exception {
+    void anUnfinishedFutureAsTheResultIsAnError() throws Exception {
         List<Object> futures = List.of(
                 new CompletableFuture<>(), new CompletableFuture<>().minimalCompletionStage(), new FutureTask<>(() -> 1));
+        DistributedLock lock = client.lock("x");
         for (Object future : futures) {
-            DistributedLock lock = fake.newClient().lock("x");
-            assertSame(future, lock.call(LONG, hold -> future));
-            lock.call(LONG, hold -> future);
+            String message = assertThrows(IllegalStateException.class, () -> lock.call(LONG, hold -> future)).getMessage();
+            assertTrue(message.contains("unfinished future"), message);
+            assertFalse(lock.status().held());
         }
-        assertEquals(futures.size(), log.matching("unfinished future").size());
     }
 
     @Test
-    void aFinishedFutureAsTheResultCausesNoWarning() throws Exception {
-        client.lock("x").call(LONG, hold -> CompletableFuture.completedFuture(1));
-        client.lock("x").call(LONG, hold -> CompletableFuture.completedStage(1));
-        assertEquals(List.of(), log.matching("unfinished future"));
+    void aFinishedFutureAsTheResultIsReturned() throws Exception {
+        for (Object future : List.of(CompletableFuture.completedFuture(1), CompletableFuture.completedStage(1))) {
+            assertSame(future, client.lock("x").call(LONG, hold -> future));
+        }
     }
 
     @Test
@@ -65,15 +65,16 @@ class MistakesTest {
             assertSame(future, client.lock("x").call(LONG, hold -> future));
             assertFalse(client.lock("x").status().held());
         }
-        assertEquals(List.of(), log.matching("unfinished future"));
     }
 
     @Test
     void aLogHandlerThatThrowsFailsNoCall() throws Exception {
         log.throwAfterEachRecord();
-        CompletableFuture<String> future = new CompletableFuture<>();
-        assertSame(future, client.lock("x").call(LONG, hold -> future));
-        assertEquals(1, log.matching("unfinished future").size());
+        Hold hold = client.lock("x").acquire();
+        fake.lose("x");
+        log.await("Lost");
+        hold.whenLost().get();
+        assertThrows(LockLostException.class, hold::close);
     }
 
     @Test

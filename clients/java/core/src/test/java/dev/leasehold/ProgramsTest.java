@@ -33,8 +33,7 @@ class ProgramsTest {
     static void compile() throws IOException {
         Stream<String> options = Stream.of("-Xlint:all", "-Werror", "-cp", "target/classes", "-d", classes.toString());
         try (Stream<Path> programs = Files.list(Path.of("src/test/programs"))) {
-            Stream<String> sources = Stream.concat(programs.map(Path::toString), Stream.of("../Leasehold.java"));
-            String[] arguments = Stream.concat(options, sources).toArray(String[]::new);
+            String[] arguments = Stream.concat(options, programs.map(Path::toString)).toArray(String[]::new);
             assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments));
         }
     }
@@ -63,21 +62,7 @@ class ProgramsTest {
     }
 
     @Test
-    void theSingleFileClassHandlesLargeTokensLongWaitsAndBusyThreads() throws Exception {
-        try (StubServer server = new StubServer(exchange -> {
-            boolean expires = exchange.getRequestURI().getPath().startsWith("/locks/expires");
-            if (exchange.getRequestMethod().equals("PUT")) StubServer.respond(exchange, 503, "");
-            else StubServer.grant(exchange, expires ? 0.5 : 600);
-        })) {
-            assertEquals(List.of(StubServer.FENCE, "too large", "lost"), run(JAVA_HOME, server, "SingleFile"));
-            assertEquals(
-                    List.of("POST /locks/large?id=ID&wait=2147483647ms", "DELETE /locks/large/ID"),
-                    server.requests.subList(0, 2));
-        }
-    }
-
-    @Test
-    void aDeadHttpClientIsReplacedAndADeadRenewalThreadEndsTheHold() throws Exception {
+    void aDeadHttpClientIsReplaced() throws Exception {
         String newer = System.getenv().getOrDefault("JAVA_21_HOME", JAVA_HOME);
         for (String javaHome : Stream.of(JAVA_HOME, newer).distinct().toList()) {
             Set<String> seen = new HashSet<>();
@@ -86,13 +71,13 @@ class ProgramsTest {
                 String path = exchange.getRequestURI().getPath();
                 if (path.equals("/release-requests/ignored")) {
                     StubServer.respond(exchange, 200, "{\"holders\":" + ignored.getAndSet(0) + "}");
-                } else if (path.matches("/locks/slow[^/]*") && seen.add(path)) {
+                } else if (path.equals("/locks/slow") && seen.add(path)) {
                     ignored.incrementAndGet();
                 } else {
                     StubServer.grant(exchange, 600);
                 }
             })) {
-                assertEquals(List.of("valid: true", "valid: false"), run(javaHome, server, "DeadThreads"));
+                assertEquals(List.of("valid: true"), run(javaHome, server, "DeadThreads"));
             }
         }
     }
