@@ -27,8 +27,16 @@ The call fails if a later holder has already used its token:
 A token can exceed 64 bits. Pass it as a decimal or a string ($1::numeric in
 PostgreSQL), never as a float.
 
-Transactions of the same lock wait for each other. So limit how long a frozen
-process can keep one open: idle_in_transaction_session_timeout in PostgreSQL.
+In PostgreSQL, each role other than the one that installs the script needs:
+  GRANT USAGE ON SCHEMA leasehold TO app;
+  GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA leasehold TO app;
+
+Transactions of the same lock wait for each other, also for that of a frozen
+process. PostgreSQL ends one that idles for a minute after the call, unless
+idle_in_transaction_session_timeout has another limit. MySQL and MariaDB wait
+for 8 hours: set wait_timeout in MySQL, and idle_write_transaction_timeout in
+MariaDB.
+
 With snapshot isolation, a transaction that has waited can fail instead, even if
 it has the same token. Retry the whole transaction after these errors:
   PostgreSQL  40001 "could not serialize access", under REPEATABLE READ and
@@ -42,6 +50,8 @@ token, it accepts a stale write.
     lags also lacks the latest tokens.
   - Backups and logical replication must include the table of the tokens:
     leasehold.fences in PostgreSQL, leasehold_fences in MySQL.
+  - A transaction that rolls back forgets its token. Do not use what it has
+    read in a later transaction.
   - In Redis, the key of a token must not expire or be evicted. Do not use a
     maxmemory-policy that begins with allkeys.
 
@@ -68,6 +78,8 @@ read mysql.procs_priv. MariaDB has neither problem.
 Redis gets a function that checks the token and runs one command. Its first key
 stores the token. The braces put both keys into one slot:
   FCALL leasehold_fence 2 fence:{prices} prices 81240 SET prices 17
+
+If the new value depends on a read, send that read through the function too.
 
 A client with a key prefix, such as ioredis with keyPrefix, does not add it to
 the command. Add it yourself, or the call fails. With the prefix shop: that is

@@ -5,9 +5,11 @@ import { quoted, type FencedTable } from './sql.ts';
 // No event trigger protects new partitions from TRUNCATE: it would need a superuser, and run on all DDL.
 const POSTGRES = `-- Fencing tokens of leasehold. This can run again.
 -- To remove all of it, from all tables: DROP SCHEMA leasehold CASCADE;
+-- Each other role that passes tokens or writes to a protected table needs:
+--   GRANT USAGE ON SCHEMA leasehold TO app;
+--   GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA leasehold TO app;
 
 CREATE SCHEMA IF NOT EXISTS leasehold;
-GRANT USAGE ON SCHEMA leasehold TO PUBLIC;
 
 -- The highest token of each lock, and the last transaction that showed one.
 CREATE TABLE IF NOT EXISTS leasehold.fences (
@@ -15,53 +17,6 @@ CREATE TABLE IF NOT EXISTS leasehold.fences (
   token numeric NOT NULL,
   shown_in xid8 NOT NULL
 );
-
--- One block, so that concurrent transactions always find exactly one leasehold.fence.
-DO $install$
-DECLARE
-  narrow oid := to_regprocedure('leasehold.fence(text, bigint)');
-  privilege record;
-BEGIN
-  -- Upgrades a table of 64-bit tokens. This waits for open transactions that have shown a token.
-  IF pg_typeof((SELECT token FROM leasehold.fences WHERE false)) = 'bigint'::regtype THEN
-    ALTER TABLE leasehold.fences ALTER token TYPE numeric;
-  END IF;
-
-  -- Transactions call this first. The row stays locked until they end, so later holders wait for them.
-  -- Ignore the result: it is the token if that fits into a bigint, and otherwise NULL.
-  CREATE OR REPLACE FUNCTION leasehold.fence(name text, shown numeric) RETURNS bigint
-  LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$
-  DECLARE
-    highest numeric;
-  BEGIN
-    IF shown IS NULL OR trim_scale(shown)::text !~ '^-?[0-9]+$' THEN
-      RAISE EXCEPTION 'fencing token % is not an integer (lock %)', shown, name;
-    END IF;
-    INSERT INTO leasehold.fences AS f VALUES (name, shown, pg_current_xact_id())
-      ON CONFLICT (lock) DO UPDATE
-      SET token = greatest(f.token, excluded.token), shown_in = excluded.shown_in
-      RETURNING token INTO highest;
-    IF highest > shown THEN
-      RAISE EXCEPTION 'stale fencing token %: % has been used since (lock %)', shown, highest, name;
-    END IF;
-    RETURN CASE WHEN shown <= 9223372036854775807 THEN shown END;
-  END $$;
-
-  -- Replaces the function for 64-bit tokens, and keeps its owner and privileges. As an overload it
-  -- would make calls with an untyped parameter ambiguous.
-  IF narrow IS NOT NULL THEN
-    EXECUTE format('ALTER FUNCTION leasehold.fence(text, numeric) OWNER TO %s',
-      (SELECT proowner::regrole FROM pg_proc WHERE oid = narrow));
-    FOR privilege IN SELECT a.* FROM pg_proc, aclexplode(proacl) a WHERE oid = narrow AND grantee <> 0 LOOP
-      EXECUTE format('GRANT EXECUTE ON FUNCTION leasehold.fence(text, numeric) TO %s %s',
-        privilege.grantee::regrole, CASE WHEN privilege.is_grantable THEN 'WITH GRANT OPTION' END);
-    END LOOP;
-    IF NOT has_function_privilege('public', narrow, 'EXECUTE') THEN
-      REVOKE EXECUTE ON FUNCTION leasehold.fence(text, numeric) FROM PUBLIC;
-    END IF;
-    DROP FUNCTION leasehold.fence(text, bigint);
-  END IF;
-END $install$;
 
 CREATE OR REPLACE FUNCTION leasehold.require_fence(name text, is_new_row boolean) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$
@@ -145,6 +100,64 @@ BEGIN
     EXECUTE format('DROP TRIGGER IF EXISTS leasehold_fence_truncate ON %s', member.oid::regclass);
   END LOOP;
 END $$;
+
+-- One block, so that concurrent transactions always find exactly one leasehold.fence.
+DO $install$
+DECLARE
+  narrow oid := to_regprocedure('leasehold.fence(text, bigint)');
+  is_new boolean := narrow IS NULL AND to_regprocedure('leasehold.fence(text, numeric)') IS NULL;
+  privilege record;
+BEGIN
+  -- Upgrades a table of 64-bit tokens. This waits for open transactions that have shown a token.
+  IF pg_typeof((SELECT token FROM leasehold.fences WHERE false)) = 'bigint'::regtype THEN
+    ALTER TABLE leasehold.fences ALTER token TYPE numeric;
+  END IF;
+
+  -- Transactions call this first. The row stays locked until they end, so later holders wait for them.
+  -- Ignore the result: it is the token if that fits into a bigint, and otherwise NULL.
+  CREATE OR REPLACE FUNCTION leasehold.fence(name text, shown numeric) RETURNS bigint
+  LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$
+  DECLARE
+    highest numeric;
+  BEGIN
+    IF shown IS NULL OR trim_scale(shown)::text !~ '^-?[0-9]+$' THEN
+      RAISE EXCEPTION 'fencing token % is not an integer (lock %)', shown, name;
+    END IF;
+    -- A frozen holder would keep the row locked, and block all later holders.
+    IF current_setting('idle_in_transaction_session_timeout') = '0' THEN
+      PERFORM set_config('idle_in_transaction_session_timeout', '1min', true);
+    END IF;
+    INSERT INTO leasehold.fences AS f VALUES (name, shown, pg_current_xact_id())
+      ON CONFLICT (lock) DO UPDATE
+      SET token = greatest(f.token, excluded.token), shown_in = excluded.shown_in
+      RETURNING token INTO highest;
+    IF highest > shown THEN
+      RAISE EXCEPTION 'stale fencing token %: % has been used since (lock %)', shown, highest, name;
+    END IF;
+    RETURN CASE WHEN shown <= 9223372036854775807 THEN shown END;
+  END $$;
+
+  -- Whoever may pass a token can stop all writers with a high one. An upgrade keeps the grants.
+  IF is_new THEN
+    REVOKE ALL ON ROUTINE leasehold.fence, leasehold.require_fence, leasehold.check_write,
+      leasehold.table_tree, leasehold.protect, leasehold.unprotect FROM PUBLIC;
+  END IF;
+
+  -- Replaces the function for 64-bit tokens, and keeps its owner and privileges. As an overload it
+  -- would make calls with an untyped parameter ambiguous.
+  IF narrow IS NOT NULL THEN
+    EXECUTE format('ALTER FUNCTION leasehold.fence(text, numeric) OWNER TO %s',
+      (SELECT proowner::regrole FROM pg_proc WHERE oid = narrow));
+    FOR privilege IN SELECT a.* FROM pg_proc, aclexplode(proacl) a WHERE oid = narrow AND grantee <> 0 LOOP
+      EXECUTE format('GRANT EXECUTE ON FUNCTION leasehold.fence(text, numeric) TO %s %s',
+        privilege.grantee::regrole, CASE WHEN privilege.is_grantable THEN 'WITH GRANT OPTION' END);
+    END LOOP;
+    IF NOT has_function_privilege('public', narrow, 'EXECUTE') THEN
+      REVOKE EXECUTE ON FUNCTION leasehold.fence(text, numeric) FROM PUBLIC;
+    END IF;
+    DROP FUNCTION leasehold.fence(text, bigint);
+  END IF;
+END $install$;
 `;
 
 /** Generates the fencing script for PostgreSQL 14 and later. */

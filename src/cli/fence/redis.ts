@@ -4,19 +4,14 @@ export const REDIS_FENCE = `#!lua name=leasehold
 -- FCALL leasehold_fence 2 KEY_OF_THE_TOKEN KEY TOKEN COMMAND KEY [ARGUMENT...]
 -- In Redis Cluster both keys need the same slot: use fence:{prices} with prices.
 
--- A client with a key prefix adds it to both declared keys, but not to the command.
--- Returns the key of the command that lacks this prefix, if there is one.
-local function unprefixed_key(keys, arguments)
-  local declared = keys[2]
-  if not declared or #arguments < 3 then return nil end
-  for index = 3, #arguments do
-    if arguments[index] == declared then return nil end
-  end
-  -- The result is empty if the command has no keys, or the user may not call COMMAND.
-  for _, key in ipairs(redis.pcall('COMMAND', 'GETKEYS', unpack(arguments, 2))) do
-    local prefix = declared:sub(1, -#key - 1)
-    if prefix .. key == declared and keys[1]:sub(1, #prefix) == prefix
-      and key:sub(1, #prefix) ~= prefix then return key end
+-- A client with a key prefix adds it to the declared keys, but not to the command.
+-- Returns a declared key that the command does not use, if there is one.
+local function unused_key(keys, arguments)
+  if #arguments == 1 then return nil end
+  local used = {}
+  for index = 3, #arguments do used[arguments[index]] = true end
+  for index = 2, #keys do
+    if not used[keys[index]] then return keys[index] end
   end
 end
 
@@ -25,11 +20,10 @@ redis.register_function('leasehold_fence', function(keys, arguments)
   if not string.match(shown or '', '^[1-9]%d*$') then
     return redis.error_reply('ERR the first argument has to be a fencing token')
   end
-  local key = unprefixed_key(keys, arguments)
+  local key = unused_key(keys, arguments)
   if key then
-    return redis.error_reply('ERR the command uses the key ' .. key .. ', but the declared key is '
-      .. keys[2] .. ': a key prefix of the client does not apply to the command, so write '
-      .. keys[2] .. ' there')
+    return redis.error_reply('ERR the command does not use the declared key ' .. key
+      .. ': a key prefix of the client does not apply to the command, so write ' .. key .. ' there')
   end
   -- Tokens are compared as text, because Lua's numbers are too small for them.
   if #highest > #shown or (#highest == #shown and highest > shown) then

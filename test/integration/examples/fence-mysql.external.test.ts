@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { PeerServer } from '../../../harness/databases/peer-server.ts';
+import { readPage } from '../../../harness/docs/tables.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { needs } from '../../support/conditions.ts';
 import {
   columnRecipe,
+  grantsOfGuide,
+  GUIDE,
   LARGE_TOKENS,
   pipe,
   releasedScript,
@@ -30,12 +33,12 @@ for (const [name, installation, description] of [
   needs({ description, isMet: installation !== undefined }).describe(
     `leasehold fence mysql on ${name}`,
     () => {
-      if (installation) defineTests(installation);
+      if (installation) defineTests(name, installation);
     },
   );
 }
 
-function defineTests(installation: Installation): void {
+function defineTests(product: string, installation: Installation): void {
   let server: PeerServer;
   const options = (user?: string): string[] => [
     ...clientOptions(server.port, user),
@@ -127,6 +130,33 @@ function defineTests(installation: Installation): void {
     sql(uninstallStatements(...scripts));
     expect(sql('show procedure status where db = database()')).toBe('');
     sql('update prices set price = 5; delete from account;');
+  });
+
+  it('a frozen holder blocks the next one, unless it has set the limit of the guide', async () => {
+    install(await script('mysql', '--table', 'prices'));
+    expect(sql('select @@wait_timeout / 3600 = 8, @@innodb_lock_wait_timeout')).toBe('1\t50');
+    const freeze = async (setup: string, lock: string): Promise<void> => {
+      const holder = connect();
+      holder.write(`${setup} begin; call leasehold_fence('${lock}', 7); select 'shown';\n`);
+      await holder.printed(/shown/);
+    };
+    const [, limit = ''] = new RegExp(`^(SET .*) -- ${product}$`, 'm').exec(readPage(GUIDE)) ?? [];
+    await freeze(limit.replace('60', '2'), 'prices');
+    writePrice('8');
+
+    await freeze('', 'unlimited');
+    expect(() => sql("set innodb_lock_wait_timeout = 1; call leasehold_fence('unlimited', 8)")).toThrow(
+      /1205.*Lock wait timeout exceeded/,
+    );
+  });
+
+  it('a user passes tokens only with the grant of the guide, and its connection can then write without one', async () => {
+    install(await script('mysql', '--table', 'prices'));
+    sql('drop user if exists app; create user app; grant select, update on shop.* to app');
+    expect(() => writePrice('7', 'app')).toThrow('execute command denied');
+    sql(grantsOfGuide('MySQL'));
+    const writes = "call leasehold_fence('prices', 7); commit; update prices set price = 3";
+    expect(sql(`begin; ${writes}; select price from prices`, 'app')).toBe('3');
   });
 
   it('after a server restart, a connection that reuses an old connection id does not inherit the old fencing token', async () => {

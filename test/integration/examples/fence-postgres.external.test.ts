@@ -6,6 +6,7 @@ import { eventually } from '../../../harness/process/program.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
 import {
   columnRecipe,
+  grantsOfGuide,
   LARGE_TOKENS,
   pipe,
   releasedScript,
@@ -15,6 +16,8 @@ import {
 
 needs(POSTGRES).describe('leasehold fence postgres', () => {
   const NO_TOKEN = /^this transaction has shown no fencing token/;
+
+  const IDLE_LIMIT = 'idle_in_transaction_session_timeout';
 
   let server: PeerServer;
   let databases = 0;
@@ -140,10 +143,10 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await expect(client.query(writes.join(';'))).rejects.toThrow(NO_TOKEN);
 
     // Install the script a second time, now with the database driver instead of psql. Then write as a database role
-    // whose only privileges are on the table.
+    // with the privileges of the guide, and those on the table.
     await client.query(text);
     await client.query(
-      `create role app; grant usage on schema s to app; grant all on s.${table} to app`,
+      `create role app; grant usage on schema s to app; grant all on s.${table} to app; ${grantsOfGuide('PostgreSQL')}`,
     );
     await client.query(
       `set role app; begin; select leasehold.fence('o''clock', 7); ${writes.join(';')}; commit`,
@@ -153,6 +156,52 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
 
     await client.query(uninstallStatements(text));
     await client.query(writes.join(';'));
+  });
+
+  it('limits the idle time of its own transaction to a minute, unless a limit is set', async () => {
+    const client = await connect();
+    psql(await script('postgres'));
+    const limit = async (): Promise<unknown> =>
+      (await client.query<object>(`select current_setting('${IDLE_LIMIT}') as limit`)).rows[0];
+    await client.query("begin; select leasehold.fence('prices', 7)");
+    expect(await limit()).toEqual({ limit: '1min' });
+    await client.query('commit');
+    expect(await limit()).toEqual({ limit: '0' });
+    await client.query(`set ${IDLE_LIMIT} = '1h'; begin; select leasehold.fence('prices', 7)`);
+    expect(await limit()).toEqual({ limit: '1h' });
+  });
+
+  it('lets the next holder write after an earlier one has frozen in its transaction', async () => {
+    const [frozen, next] = [await connect(), await connect()];
+    // The test above checks the length of the limit.
+    psql(`create table prices (price int); ${(await script('postgres')).replace("'1min'", "'1s'")}`);
+    const closed = new Promise((resolve) => frozen.on('error', resolve));
+    await frozen.query("begin; select leasehold.fence('prices', 7); insert into prices values (7)");
+    await next.query("select leasehold.fence('prices', 8); insert into prices values (8)");
+    expect(await closed).toMatchObject({ code: '25P03' });
+    expect((await next.query('table prices')).rows).toEqual([{ price: 8 }]);
+  });
+
+  it('grants nothing to PUBLIC, so that a role that may only read cannot stop the writers', async () => {
+    const client = await connect();
+    const text = await script('postgres');
+    psql(`${text}${text} create role reader in role pg_read_all_data`);
+    const { rows } = await client.query(`
+      select nspname from pg_namespace
+        where nspname = 'leasehold' and has_schema_privilege('public', oid, 'usage')
+      union select proname from pg_proc
+        where pronamespace = 'leasehold'::regnamespace and has_function_privilege('public', oid, 'execute')`);
+    expect(rows).toEqual([]);
+    await expect(client.query("set role reader; select leasehold.fence('prices', 1e30)")).rejects.toThrow(
+      'permission denied for function fence',
+    );
+  });
+
+  it('forgets the token of a transaction that rolls back', async () => {
+    psql(await script('postgres'));
+    const client = await connect();
+    await client.query("begin; select leasehold.fence('prices', 8); rollback");
+    await expect(client.query("select leasehold.fence('prices', 7)")).resolves.toBeDefined();
   });
 
   it("with one lock per row, requires the token of the row's own lock", async () => {
@@ -313,6 +362,18 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
         await expect(client.query(`truncate ${table}`)).rejects.toThrow(NO_TOKEN);
       }
       await client.query("select leasehold.fence('prices', $1)", [7]);
+    });
+
+    it('keeps the grants to PUBLIC, until somebody revokes them', async () => {
+      const client = await connect();
+      const text = await script('postgres');
+      const write = "select leasehold.fence('account-1', 7); update account set balance = 2";
+      psql(`create role writer; grant all on account to writer; ${text}${text}`);
+      await client.query(`set role writer; ${write}`);
+      psql(`REVOKE EXECUTE ON FUNCTION leasehold.fence FROM PUBLIC; ${text}`);
+      await expect(client.query(write)).rejects.toThrow('permission denied for function fence');
+      psql(grantsOfGuide('PostgreSQL').replaceAll('app', 'writer'));
+      await client.query(write);
     });
 
     it('keeps the owner and the privileges of the function leasehold.fence', async () => {

@@ -87,7 +87,7 @@ needs(REDIS).describe('leasehold fence redis', () => {
       const redis = await fencedRedis('shop:');
       for (const command of ['SET prices 17', 'XGROUP CREATE prices readers $ MKSTREAM']) {
         await expect(call(redis, `2 fence prices 5 ${command}`)).rejects.toThrow(
-          /uses the key prices, .* key prefix .* write shop:prices there/,
+          /does not use the declared key shop:prices: .* key prefix .* write shop:prices there/,
         );
       }
       expect(await redis.dbsize()).toBe(0);
@@ -95,29 +95,30 @@ needs(REDIS).describe('leasehold fence redis', () => {
       expect(await redis.get('prices')).toBe('17');
     });
 
-    it('accepts other calls whose command does not use the declared key', async () => {
+    it('rejects each command that lacks a declared key, also without a permission for COMMAND', async () => {
+      const redis = await fencedRedis('shop:');
+      await redis.call('ACL', 'SETUSER', 'default', '-command');
+      for (const words of [
+        '2 fence prices 5 SET prices 17',
+        '2 fence shop:prices 5 SET shop:prices 17',
+        '2 fence prices 5 SET other 17',
+        '3 fence prices taxes 5 MSET shop:prices 17 taxes 3',
+      ]) {
+        await expect(call(redis, words), words).rejects.toThrow('does not use the declared key');
+      }
+      expect(await redis.dbsize()).toBe(0);
+    });
+
+    it('accepts a check without a command, and a command with its keys at any position', async () => {
       const redis = await fencedRedis('shop:');
       for (const words of [
         '2 fence prices 5',
-        '1 fence 5 SET shop:prices 17',
-        '2 fence prices 5 PUBLISH prices changed',
-        '2 fence prices 5 SET shop:latest prices',
-        '2 fence prices 5 SET other 17',
-        '2 fence prices 5 MSET prices 17 shop:prices 17',
-        '2 fence shop:prices 5 SET shop:prices 17',
+        '1 fence 5 PUBLISH prices changed',
+        '2 fence events 5 XGROUP CREATE shop:events readers $ MKSTREAM',
+        '3 fence prices taxes 5 MSET shop:taxes 3 shop:prices 17',
       ]) {
         await expect(call(redis, words), words).resolves.toBeDefined();
       }
-    });
-
-    it('does not mistake the beginning of a key for a prefix', async () => {
-      expect(await call(await fencedRedis(), '2 fence old:prices 5 SET prices 17')).toBe('OK');
-    });
-
-    it('needs no permission for COMMAND', async () => {
-      const redis = await fencedRedis('shop:');
-      await redis.call('ACL', 'SETUSER', 'default', '-command');
-      expect(await call(redis, '2 fence prices 5 SET other 17')).toBe('OK');
     });
 
     it('runs the examples of --help and the guide, whose keys share a cluster slot', async () => {

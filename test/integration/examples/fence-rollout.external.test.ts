@@ -2,14 +2,13 @@ import { expect, it } from 'vitest';
 import { startPostgres } from '../../../harness/databases/postgres.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
-import { pipe, script, uninstallStatements } from './fence-scripts.ts';
+import { GUIDE, pipe, script, uninstallStatements } from './fence-scripts.ts';
 import { clientOptions, findMariadb, findMysql, startServer } from './mysql-servers.ts';
 
 type Dialect = 'postgres' | 'mysql';
 /** Runs the command-line client of a database with these further arguments, and throws at the first error. */
 type Client = (input: string, ...args: readonly string[]) => string;
 
-const GUIDE = 'docs/guides/fencing.md';
 const TITLE = 'the rollout in the fencing guide keeps old writers working until its last step';
 
 needs(POSTGRES).describe('PostgreSQL', () => {

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { readPage } from '../../../harness/docs/tables.ts';
 import { Program } from '../../../harness/process/program.ts';
 
 /**
@@ -11,6 +12,8 @@ export const LARGE_TOKENS = {
   stale: '115579056352643713662976',
   current: '115579056352643713662977',
 } as const;
+
+export const GUIDE = 'docs/guides/fencing.md';
 
 const outputs = new Map<string, string>();
 
@@ -59,10 +62,17 @@ export function columnRecipe(database: 'PostgreSQL' | 'MySQL'): {
   definition: string;
   update: string;
 } {
-  const page = readFileSync(new URL('../../../docs/guides/fencing.md', import.meta.url), 'utf8');
+  const page = readPage(GUIDE);
   const [, definition] = /^ALTER TABLE account ADD (.+);$/m.exec(page) ?? [];
   const [, update] = new RegExp(`^-- ${database}.*\\n(UPDATE .+);$`, 'm').exec(page) ?? [];
   if (!definition || !update)
     throw new Error(`docs/guides/fencing.md has no recipe for ${database}`);
   return { definition, update };
+}
+
+/** Extracts the statements of the guide that let the role `app` pass tokens. */
+export function grantsOfGuide(database: 'PostgreSQL' | 'MySQL'): string {
+  const [, grants] = new RegExp(`-- ${database}.*\\n((?: *GRANT .*\\n)+)`).exec(readPage(GUIDE)) ?? [];
+  if (!grants) throw new Error(`${GUIDE} has no grants for ${database}`);
+  return grants;
 }
