@@ -86,6 +86,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'Replace your copies of `unless_held`.' },
   { step: 'In Python, the last block releases.' },
   { step: "Go and Java store only the type of a job's error." },
+  { step: 'ShedLock keeps its lock until the task and its transaction have ended.' },
   { step: 'PostgreSQL ends a fenced transaction that idles for a minute.' },
   { step: 'A first install of the PostgreSQL fence grants nothing to PUBLIC.' },
   { step: 'The Redis fence requires its declared key in the command.' },

@@ -145,9 +145,9 @@ function defineTests(product: string, installation: Installation): void {
     writePrice('8');
 
     await freeze('', 'unlimited');
-    expect(() => sql("set innodb_lock_wait_timeout = 1; call leasehold_fence('unlimited', 8)")).toThrow(
-      /1205.*Lock wait timeout exceeded/,
-    );
+    expect(() =>
+      sql("set innodb_lock_wait_timeout = 1; call leasehold_fence('unlimited', 8)"),
+    ).toThrow(/1205.*Lock wait timeout exceeded/);
   });
 
   it('a user passes tokens only with the grant of the guide, and its connection can then write without one', async () => {

@@ -174,7 +174,9 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
   it('lets the next holder write after an earlier one has frozen in its transaction', async () => {
     const [frozen, next] = [await connect(), await connect()];
     // The test above checks the length of the limit.
-    psql(`create table prices (price int); ${(await script('postgres')).replace("'1min'", "'1s'")}`);
+    psql(
+      `create table prices (price int); ${(await script('postgres')).replace("'1min'", "'1s'")}`,
+    );
     const closed = new Promise((resolve) => frozen.on('error', resolve));
     await frozen.query("begin; select leasehold.fence('prices', 7); insert into prices values (7)");
     await next.query("select leasehold.fence('prices', 8); insert into prices values (8)");
@@ -192,9 +194,9 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       union select proname from pg_proc
         where pronamespace = 'leasehold'::regnamespace and has_function_privilege('public', oid, 'execute')`);
     expect(rows).toEqual([]);
-    await expect(client.query("set role reader; select leasehold.fence('prices', 1e30)")).rejects.toThrow(
-      'permission denied for function fence',
-    );
+    await expect(
+      client.query("set role reader; select leasehold.fence('prices', 1e30)"),
+    ).rejects.toThrow('permission denied for function fence');
   });
 
   it('forgets the token of a transaction that rolls back', async () => {

@@ -72,7 +72,8 @@ export function columnRecipe(database: 'PostgreSQL' | 'MySQL'): {
 
 /** Extracts the statements of the guide that let the role `app` pass tokens. */
 export function grantsOfGuide(database: 'PostgreSQL' | 'MySQL'): string {
-  const [, grants] = new RegExp(`-- ${database}.*\\n((?: *GRANT .*\\n)+)`).exec(readPage(GUIDE)) ?? [];
+  const [, grants] =
+    new RegExp(`-- ${database}.*\\n((?: *GRANT .*\\n)+)`).exec(readPage(GUIDE)) ?? [];
   if (!grants) throw new Error(`${GUIDE} has no grants for ${database}`);
   return grants;
 }

@@ -18,6 +18,9 @@ import net.javacrumbs.shedlock.support.LockException;
 /**
  * Keeps the locks of {@code @SchedulerLock} in leasehold.
  *
+ * <p>A task keeps its lock until it has ended, also beyond {@code lockAtMostFor}, and until the Spring
+ * transaction of its thread has completed.
+ *
  * <p>{@code lockAtLeastFor} is stored in the cluster, so it outlasts the Pod. The lock of a crashed
  * process is free at once, or after a {@code lockAtMostFor} of less than 30 seconds. A task whose
  * renewals fail loses its lock early: the thread that took the lock is then interrupted.
@@ -30,7 +33,7 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
 
     private final LeaseholdClient client;
     private final Scheduler scheduler;
-    private final Map<Owner, Hold> holds = new ConcurrentHashMap<>();
+    private final Map<Owner, TaskLock> locks = new ConcurrentHashMap<>();
 
     /** Creates a provider whose locks are the client's locks of the same names. */
     public LeaseholdLockProvider(LeaseholdClient client) {
@@ -49,12 +52,15 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        Owner owner = new Owner(Thread.currentThread(), configuration.getName());
+        Optional<SimpleLock> resumed = Optional.ofNullable(locks.get(owner)).flatMap(own -> own.resume(configuration));
+        if (resumed.isPresent()) return resumed;
         return tryAcquire(configuration).map(hold -> {
             // The sidecar counts atLeast from the request, so a slow takeover has used up part of it.
             Duration atLeast = remainingAtLeast(configuration);
-            Owner owner = new Owner(Thread.currentThread(), configuration.getName());
-            holds.put(owner, hold);
-            return new TaskLock(hold, scheduler, atLeast, () -> holds.remove(owner, hold)).start(configuration);
+            TaskLock lock = new TaskLock(hold, scheduler, atLeast, unlocked -> locks.remove(owner, unlocked));
+            locks.put(owner, lock);
+            return lock.start(configuration);
         });
     }
 
@@ -63,7 +69,7 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
      * and validity. Leave its release to ShedLock.
      */
     public Optional<Hold> currentHold(String name) {
-        return Optional.ofNullable(holds.get(new Owner(Thread.currentThread(), name)));
+        return Optional.ofNullable(locks.get(new Owner(Thread.currentThread(), name))).map(TaskLock::hold);
     }
 
     static Duration remainingAtLeast(LockConfiguration configuration) {
@@ -73,8 +79,8 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
 
     private Optional<Hold> tryAcquire(LockConfiguration configuration) {
         DistributedLock lock = client.lock(configuration.getName()).withAtLeast(remainingAtLeast(configuration));
-        // TaskLock enforces lockAtMostFor, because the sidecar's atMost cannot be extended. A renewal timeout
-        // enforces it for a process that hangs, but turns off the release at the end of the process.
+        // lockAtMostFor limits only how long a dead or frozen process keeps the lock. A renewal timeout
+        // enforces that, but turns off the release at the end of the process.
         Duration atMost = configuration.getLockAtMostFor();
         if (atMost.compareTo(MAX_RENEWAL_TIMEOUT) < 0) {
             lock = lock.withRenewalTimeout(clamp(atMost, MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT));

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Future;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -20,7 +21,7 @@ final class TaskLock {
 
     private final Hold hold;
     private final Scheduler scheduler;
-    private final Runnable onUnlock;
+    private final Consumer<TaskLock> onUnlock;
     private final Thread thread = Thread.currentThread();
     private final Interrupter interrupter = new Interrupter();
     /** The end of the lockAtLeastFor that the cluster has stored. */
@@ -28,12 +29,14 @@ final class TaskLock {
 
     // Not a monitor: the release blocks, which would pin a virtual thread.
     private final ReentrantLock mutex = new ReentrantLock();
-    private Duration atMostEnd;
     private Duration atLeastEnd;
     private Future<?> timer;
+    /** How many calls of the task have ended, and wait for the completion of their transaction. */
+    private int pendingUnlocks;
+    private boolean running = true;
     private boolean unlocked;
 
-    TaskLock(Hold hold, Scheduler scheduler, Duration storedAtLeast, Runnable onUnlock) {
+    TaskLock(Hold hold, Scheduler scheduler, Duration storedAtLeast, Consumer<TaskLock> onUnlock) {
         this.hold = hold;
         this.scheduler = scheduler;
         this.onUnlock = onUnlock;
@@ -41,16 +44,32 @@ final class TaskLock {
         atLeastEnd = storedAtLeastEnd;
     }
 
+    Hold hold() {
+        return hold;
+    }
+
     SimpleLock start(LockConfiguration configuration) {
-        locked(() -> expireAfter(configuration.getLockAtMostFor()));
+        locked(() -> logOverrunAfter(configuration.getLockAtMostFor()));
         hold.whenLost().thenAccept(loss -> locked(() -> interruptTask(loss)));
         return new Handle(configuration);
+    }
+
+    /** Lets a transaction call the task again, while the unlock of an earlier call waits for that transaction. */
+    Optional<SimpleLock> resume(LockConfiguration configuration) {
+        mutex.lock();
+        try {
+            boolean reserved = scheduler.now().compareTo(atLeastEnd) < 0;
+            if (running || unlocked || reserved || !hold.isValid()) return Optional.empty();
+            running = true;
+            return extend(configuration);
+        } finally {
+            mutex.unlock();
+        }
     }
 
     private Optional<SimpleLock> extend(LockConfiguration configuration) {
         mutex.lock();
         try {
-            expireIfDue();
             if (!hold.isValid()) {
                 // No unlock follows a failed extension. A release would let others in while the task still runs.
                 Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
@@ -59,12 +78,21 @@ final class TaskLock {
                 return Optional.empty();
             }
             timer.cancel(false);
-            expireAfter(configuration.getLockAtMostFor());
+            logOverrunAfter(configuration.getLockAtMostFor());
             atLeastEnd = deadline(LeaseholdLockProvider.remainingAtLeast(configuration));
             return Optional.of(new Handle(configuration));
         } finally {
             mutex.unlock();
         }
+    }
+
+    /** Spring can put the transaction around the lock. The next holder must not read the rows before the commit. */
+    private void endTask() {
+        running = false;
+        pendingUnlocks++;
+        Transactions.afterCompletion(() -> locked(() -> {
+            if (--pendingUnlocks == 0 && !running && !unlocked) unlock();
+        }));
     }
 
     private void unlock() {
@@ -81,24 +109,23 @@ final class TaskLock {
 
     private void detach() {
         unlocked = true;
-        onUnlock.run();
+        onUnlock.accept(this);
         timer.cancel(false);
     }
 
-    private void expireAfter(Duration atMost) {
-        atMostEnd = deadline(atMost);
-        timer = scheduler.schedule(atMost, () -> locked(this::expireIfDue));
-    }
-
-    /** As with every provider, the task goes on after lockAtMostFor. */
-    private void expireIfDue() {
-        if (unlocked || scheduler.now().compareTo(atMostEnd) < 0 || !hold.isValid()) return;
-        release();
-        warn("Released lock " + hold.name() + " after lockAtMostFor, although its task still runs", null);
+    /** A release at lockAtMostFor would let a second holder in, because ShedLock does not stop the task. */
+    private void logOverrunAfter(Duration atMost) {
+        timer = scheduler.schedule(atMost, () -> locked(() -> {
+            if (unlocked || !hold.isValid()) return;
+            Exception location = new Exception("the stack of thread " + thread.getName());
+            location.setStackTrace(thread.getStackTrace());
+            warn("The task of lock " + hold.name() + " still runs after its lockAtMostFor of " + atMost
+                    + ". It keeps the lock, so other runs are skipped.", location);
+        }));
     }
 
     private void interruptTask(LockLostException loss) {
-        if (unlocked || scheduler.now().compareTo(atMostEnd) >= 0) return;
+        if (unlocked) return;
         interrupter.interrupt();
         warn("Interrupted the task of lock " + hold.name() + ": " + loss.getMessage(), null);
     }
@@ -141,7 +168,7 @@ final class TaskLock {
 
         @Override
         protected void doUnlock() {
-            locked(TaskLock.this::unlock);
+            locked(TaskLock.this::endTask);
         }
 
         @Override

@@ -8,18 +8,26 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.leasehold.FakeLeasehold;
 import dev.leasehold.LockLostException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.logging.Logger;
+import java.util.stream.Stream;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
+import org.springframework.transaction.TransactionStatus;
 
 class LeaseholdLockProviderTest {
     private static final Duration HOUR = Duration.ofHours(1);
+    private static final String OVERRUN =
+            "The task of lock task still runs after its lockAtMostFor of %s. It keeps the lock, so other runs are skipped.";
 
     private final FakeLeasehold fake = new FakeLeasehold();
     private final ManualScheduler scheduler = new ManualScheduler();
@@ -66,14 +74,23 @@ class LeaseholdLockProviderTest {
     }
 
     @Test
-    void lockAtMostForReleasesTheLockWithoutInterruptingTheTask() {
+    void aTaskKeepsItsLockAfterLockAtMostForAndItsOverrunIsLogged() {
         SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
-        scheduler.advance(HOUR.minusMillis(1));
+        assertEquals(List.of(), loggedDuring(HOUR.minusMillis(1)));
+        assertEquals(List.of(OVERRUN.formatted(HOUR)), loggedDuring(Duration.ofMillis(1)));
+        assertTrue(provider.currentHold("task").orElseThrow().isValid());
         assertFalse(rivalGetsLock());
-        scheduler.advance(Duration.ofMillis(1));
-        assertFalse(provider.currentHold("task").orElseThrow().isValid());
-        assertTrue(rivalGetsLock());
         assertFalse(Thread.interrupted());
+        lock.unlock();
+        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void aLossAfterLockAtMostForInterruptsTheTask() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        scheduler.advance(HOUR);
+        fake.lose("task");
+        while (!Thread.currentThread().isInterrupted()) Thread.yield();
         lock.unlock();
     }
 
@@ -105,10 +122,8 @@ class LeaseholdLockProviderTest {
     void anExtensionMovesLockAtMostFor() {
         SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
         lock.extend(HOUR.multipliedBy(2), ZERO).orElseThrow();
-        scheduler.advance(HOUR);
-        assertFalse(rivalGetsLock());
-        scheduler.advance(HOUR);
-        assertTrue(rivalGetsLock());
+        assertEquals(List.of(), loggedDuring(HOUR));
+        assertEquals(List.of(OVERRUN.formatted(HOUR.multipliedBy(2))), loggedDuring(HOUR));
     }
 
     @Test
@@ -120,12 +135,35 @@ class LeaseholdLockProviderTest {
     }
 
     @Test
-    void anExpiredLockCannotBeExtendedEvenIfItsTimerIsLate() {
+    void aLostLockCannotBeExtended() {
         SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
-        scheduler.pause(HOUR);
+        fake.lose("task");
         assertEquals(Optional.empty(), lock.extend(HOUR, ZERO));
+        assertTrue(Thread.interrupted());
         assertEquals(Optional.empty(), provider.currentHold("task"));
-        assertTrue(rivalGetsLock());
+    }
+
+    @Test
+    void theProviderWorksWithoutSpring() throws Exception {
+        URL[] path = Stream.of(getClass(), TaskLock.class, FakeLeasehold.class, SimpleLock.class)
+                .map(type -> type.getProtectionDomain().getCodeSource().getLocation())
+                .toArray(URL[]::new);
+        try (URLClassLoader loader = new URLClassLoader(path, ClassLoader.getPlatformClassLoader())) {
+            assertThrows(ClassNotFoundException.class, () -> loader.loadClass(TransactionStatus.class.getName()));
+            Object program = loader.loadClass(LockTwice.class.getName()).getConstructor().newInstance();
+            ((Runnable) program).run();
+        }
+    }
+
+    public static final class LockTwice implements Runnable {
+        @Override
+        public void run() {
+            LeaseholdLockProvider provider = new LeaseholdLockProvider(new FakeLeasehold().client());
+            for (int count = 0; count < 2; count++) {
+                var configuration = new LockConfiguration(Instant.now(), "task", Duration.ofHours(1), ZERO);
+                provider.lock(configuration).orElseThrow().unlock();
+            }
+        }
     }
 
     @Test
@@ -144,6 +182,18 @@ class LeaseholdLockProviderTest {
 
     private Optional<SimpleLock> lock(Duration atMost, Duration atLeast) {
         return provider.lock(new LockConfiguration(Instant.now(), "task", atMost, atLeast));
+    }
+
+    private List<String> loggedDuring(Duration duration) {
+        List<String> messages = new ArrayList<>();
+        Logger logger = Logger.getLogger("dev.leasehold.shedlock");
+        logger.setFilter(record -> messages.add(record.getMessage()));
+        try {
+            scheduler.advance(duration);
+        } finally {
+            logger.setFilter(null);
+        }
+        return messages;
     }
 
     private boolean rivalGetsLock() {

@@ -26,14 +26,9 @@ final class ManualScheduler implements Scheduler {
     }
 
     void advance(Duration duration) {
-        pause(duration);
+        now = now.plus(duration);
         for (Timer timer : timers) {
             if (now.minus(timer.start()).compareTo(timer.delay()) >= 0) timer.task().run();
         }
-    }
-
-    /** Moves the time without running the timers that are due. */
-    void pause(Duration duration) {
-        now = now.plus(duration);
     }
 }
