@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { SUPERVISOR_VARIABLE } from '../client/announcement.ts';
 import type { InternalOptions } from '../client/connect.ts';
-import type { ClusterChoice, Overrides } from '../kube/cluster.ts';
+import type { ClusterChoice, Overrides, PodPolicy } from '../kube/cluster.ts';
 import type { LeaseholdEvent } from '../util/events.ts';
 import type { ConnectOptions, Leasehold } from '../index.ts';
 import { withConnectionFlags } from './output/command-line.ts';
@@ -18,7 +18,7 @@ export function addKubeconfigOptions(command: Command): Command {
   return command
     .option(
       '--kubeconfig <file>',
-      "kubeconfig file (default: the Pod's service account, else kubectl's kubeconfig)",
+      "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the Pod's service account)",
     )
     .option('--context <name>', 'kubeconfig context (default: the current context)');
 }
@@ -34,6 +34,7 @@ export function addClusterOptions(command: Command): Command {
     namespaceOf,
   );
   return addKubeconfigOptions(command)
+    .option('--in-cluster', "use the Pod's service account, and ignore any kubeconfig")
     .addOption(new Option('--cluster <name>', 'kubeconfig cluster to use').hideHelp())
     .addOption(new Option('--user <name>', 'kubeconfig user to use').hideHelp())
     .addOption(new Option('--as <user>', 'impersonate this user').hideHelp())
@@ -67,11 +68,15 @@ export function addConnectionOptions(command: Command): Command {
  * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as this process dies. Pass
  *   false if the locks protect a child command. After this process dies, the child command keeps running until the
  *   watchdog process kills it, so the locks must stay held.
+ * @param how.kubeconfigInPod - see {@link PodPolicy}
  */
 export async function open(
   flags: ConnectionFlags,
   options: ConnectOptions,
-  how: InternalOptions & { readonly isSupervised?: boolean } = {},
+  how: InternalOptions & {
+    readonly isSupervised?: boolean;
+    readonly kubeconfigInPod?: PodPolicy['kubeconfig'];
+  } = {},
 ): Promise<Leasehold> {
   const [{ connectTo }, { openForCommands }, logging] = await Promise.all([
     import('../client/connect.ts'),
@@ -79,13 +84,17 @@ export async function open(
     loggingOf(flags),
   ]);
   if (!how.isSupervised) Reflect.deleteProperty(process.env, SUPERVISOR_VARIABLE);
-  return connectTo(() => openForCommands(flags), { ...logging, ...options }, how);
+  return connectTo(
+    () => openForCommands(flags, how.kubeconfigInPod),
+    { ...logging, ...options },
+    how,
+  );
 }
 
 /** Connects in order to query lock servers. Falls back to port forwarding if their Pods are not directly reachable. */
 export async function openForServers(flags: ConnectionFlags): Promise<Leasehold> {
   const { forwardingNetwork } = await import('./port-forwarding.ts');
-  return open(flags, {}, { networkOf: forwardingNetwork });
+  return open(flags, {}, { kubeconfigInPod: 'follow', networkOf: forwardingNetwork });
 }
 
 async function loggingOf(

@@ -2,6 +2,7 @@ import { Command, type Option } from 'commander';
 import type { Cluster } from '../kube/cluster.ts';
 import type { Facts } from '../inspect/facts.ts';
 import { commandFirst } from './command-first.ts';
+import { tokenize } from './tokenize.ts';
 import { COMMAND_TABLE } from '../cli-runtime/command-table.ts';
 import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
@@ -91,24 +92,21 @@ function parse(
   names: number;
   open: Option | undefined;
 } {
-  const flags: Record<string, string> = {};
-  let names = 0;
-  let open: Option | undefined;
-  for (const word of words) {
-    if (open) {
-      flags[open.attributeName()] = word;
-      open = undefined;
-    } else if (word.startsWith('-')) {
-      // Split a flag that has its value attached: `--flag=value` or `-fvalue`.
-      const [, flag = word, value] = /^(--[^=]+(?==)|-[^-](?=.))=?(.*)$/s.exec(word) ?? [];
-      const option = options.find(({ short, long }) => flag === short || flag === long);
-      if (option && value !== undefined) flags[option.attributeName()] = value;
-      else if (option?.required) open = option;
-    } else {
-      names += 1;
-    }
+  const tokens = tokenize(options, words);
+  const flags: Record<string, string | true> = {};
+  for (const {
+    option,
+    value,
+    words: [, next],
+  } of tokens) {
+    // As in kubectl, `-n=billing` means `-n billing`.
+    const text = next ?? value?.replace(/^=/, '');
+    if (option && (text !== undefined || !option.required))
+      flags[option.attributeName()] = text ?? true;
   }
-  return { flags, names, open };
+  const last = tokens.at(-1);
+  const open = last?.option?.required && last.value === undefined ? last.option : undefined;
+  return { flags, names: tokens.filter(({ kind }) => kind === 'positional').length, open };
 }
 
 /** Reads suggestions from the cluster. Returns none if that fails. */
@@ -118,7 +116,7 @@ async function inCluster(
 ): Promise<readonly Suggestion[]> {
   try {
     const { openCluster } = await import('../kube/cluster.ts');
-    return await suggestions(await openCluster(flags));
+    return await suggestions(await openCluster(flags, { kubeconfig: 'follow' }));
   } catch {
     return [];
   }

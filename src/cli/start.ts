@@ -10,9 +10,13 @@ import { print, flushStdout } from '../cli-runtime/output/stdout.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 
 const MANUAL = `
-In a Pod, leasehold uses the Pod's service account. Elsewhere it uses the same
-kubeconfig as kubectl. With kubectl-leasehold on the PATH, it is also a kubectl
-plugin: 'kubectl leasehold exec ...'.
+leasehold uses the same kubeconfig as kubectl, or in a Pod its service account.
+If the two name different clusters or namespaces, exec, elect, reserve and
+unreserve need --in-cluster, or --context or -n. The operator, the sidecar and
+the lock server then use the service account.
+
+With kubectl-leasehold on the PATH, leasehold is also a kubectl plugin:
+'kubectl leasehold exec ...'.
 
 Commands that use the cluster also take kubectl's --as, --as-group, --as-uid,
 --cluster, --user and --request-timeout. 'leasehold -n billing ls' works, too.
@@ -74,9 +78,7 @@ export async function start(name: string): Promise<void> {
       const programName = `${isPlugin ? 'kubectl ' : isInProject ? 'npx ' : ''}leasehold`;
       setProgramName(programName);
       const program = createProgram(programName);
-      const prepared = prepareArguments(program, words);
-      for (const warning of prepared.warnings) printMessage(`warning: ${warning}`);
-      await program.parseAsync(prepared.words, { from: 'user' });
+      await program.parseAsync(prepareArguments(program, words), { from: 'user' });
     }
   } catch (error) {
     if (error instanceof CommanderError && error.code === 'commander.version') await printCommit();

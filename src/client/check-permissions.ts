@@ -16,8 +16,6 @@ interface Rule {
 
 /** What the error says if a permission is missing. */
 interface Advice {
-  /** A probable cause, which replaces the advice on Roles. */
-  readonly cause: string | undefined;
   /** Whether the user can pass options to `connect()`, unlike the user of a command. */
   readonly isLibrary: boolean;
 }
@@ -41,7 +39,7 @@ export async function checkPermissions(
   transport: Transport,
   namespace: string,
   shouldRetry: ShouldRetry,
-  { cause, isLibrary }: Advice,
+  { isLibrary }: Advice,
 ): Promise<boolean> {
   let review: Outcome<RulesReview>;
   do {
@@ -71,8 +69,7 @@ export async function checkPermissions(
   );
   const missing = unlisted.filter((_, index) => !allowed[index]);
   if (missing.length === 0) return unlisted.length === 0;
-  const advice =
-    cause ?? roleAdvice(await userName(transport)) + (isLibrary ? ELECTION_ADVICE : '');
+  const advice = roleAdvice(await userName(transport)) + (isLibrary ? ELECTION_ADVICE : '');
   throw new LeaseholdError(
     'FORBIDDEN',
     `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; ${advice}`,

@@ -26,7 +26,7 @@ import { checkPermissions } from './check-permissions.ts';
 import { ENDING_SIGNALS, releaseOnSignals } from './release-on-signals.ts';
 import { onShutdownSignal } from './shutdown-signals.ts';
 import { runtimeWarning } from './runtime.ts';
-import { assumedNamespace, problemText, tokenProblem } from './token-problems.ts';
+import { problemText, tokenProblem } from './token-problems.ts';
 import { warnTo } from './warn.ts';
 import { VERSION, checkRuntime } from './version.ts';
 import { warnInWorker } from './exit-warning.ts';
@@ -72,7 +72,7 @@ export interface InternalOptions {
 /** Like {@link connect}, but for a given cluster. Checks the options before it opens the cluster. */
 export async function connectTo(
   open: () => Promise<Cluster>,
-  options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
+  options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'inCluster' | 'namespace'>,
   { networkOf, isForOthers = false, isLibrary = false, onRenewal }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
@@ -93,13 +93,9 @@ export async function connectTo(
     const telemetry = await openTelemetry(VERSION, warn);
     const observe = observerOf(options, telemetry?.observe);
     transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
-    const assumed = await assumedNamespace(cluster);
-    const cause =
-      assumed && `this process is probably misconfigured, because ${problemText(assumed)}`;
     const isPermitted =
       (options.checkPermissions ?? true) &&
       (await checkPermissions(transport, namespace, connectRetryPolicy({ clock, observe }, limit), {
-        cause,
         isLibrary,
       }));
     const claims = podClaims(await access.authorization(false));

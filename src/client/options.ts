@@ -13,6 +13,11 @@ export interface ConnectOptions {
   readonly kubeconfig?: string | KubeConfigLike;
   /** A context of the kubeconfig. The default is its current context. */
   readonly context?: string;
+  /**
+   * Whether to use the Pod's service account and ignore any kubeconfig. Without it, `connect()` fails in a Pod whose
+   * kubeconfig names another cluster or namespace than the Pod's own. It excludes `kubeconfig` and `context`.
+   */
+  readonly inCluster?: boolean;
   /** The namespace of the Leases. The default is that of the Pod or the context. */
   readonly namespace?: string;
   /**

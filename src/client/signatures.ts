@@ -67,6 +67,7 @@ const LOCK: OptionTypes<LockOptions> = { lockDelay: true };
 const CONNECTION: OptionTypes<ConnectOptions> = {
   kubeconfig: true,
   context: 'string',
+  inCluster: 'boolean',
   namespace: 'string',
   identity: 'string',
   ttl: true,

@@ -1,11 +1,14 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Clock } from '../util/clock.ts';
 import { milliseconds } from '../util/duration.ts';
+import { invalid, LeaseholdError, unlessThrown } from '../util/errors.ts';
 import { checkNamespace } from '../protocol/lease-name.ts';
 import type { ClusterAccess } from './transport/sockets.ts';
 import { Transport } from './transport/transport.ts';
 import { inClusterAccess, isInCluster, type PodAccess } from './config/in-cluster.ts';
 import type { KubeConfigLike } from './config/kubeconfig-like.ts';
+import { defaultKubeconfigs } from './config/kubeconfig-paths.ts';
 import { systemClock } from './system-clock.ts';
 import { commonMetadata, type CommonMetadata } from './common-metadata.ts';
 
@@ -13,7 +16,19 @@ import { commonMetadata, type CommonMetadata } from './common-metadata.ts';
 export interface ClusterChoice {
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
+  readonly inCluster?: boolean | undefined;
   readonly namespace?: string | undefined;
+}
+
+/** How a program behaves in a Pod if its options select no cluster. */
+export interface PodPolicy {
+  /**
+   * What to do with a kubeconfig that names another cluster or namespace than the Pod's own. Clients reject it, which is
+   * the default. Commands that only show or repair follow it, as kubectl does. Cluster components ignore it.
+   */
+  readonly kubeconfig?: 'reject' | 'follow' | 'ignore' | undefined;
+  /** The namespace if the Pod has no file `namespace`. Only for commands that read all namespaces. */
+  readonly fallbackNamespace?: string | undefined;
 }
 
 /** Command-line overrides, as in kubectl. */
@@ -46,8 +61,6 @@ export interface Cluster {
   readonly transport: Transport;
   /** The namespace from the options. It defaults to the namespace of the Pod or of the kubeconfig context. */
   readonly namespace: string;
-  /** Whether this is a Pod that uses `default` because neither an option nor its token's volume names a namespace. */
-  readonly isNamespaceAssumed?: boolean;
   readonly clock: Clock;
   /**
    * The options with which another process, such as the supervisor, tries to open the same cluster. A `KubeConfig`
@@ -62,12 +75,12 @@ export interface Cluster {
  *
  * @throws LeaseholdError `CONFIGURATION`, `INVALID_ARGUMENT`
  */
-export async function openCluster(choice: OpenOptions): Promise<Cluster> {
+export async function openCluster(choice: OpenOptions, policy: PodPolicy = {}): Promise<Cluster> {
   if (choice.namespace !== undefined) checkNamespace(choice.namespace);
   const limit = limitOf(choice.requestTimeout);
   const metadata = commonMetadata(choice, process.env);
   const clock = systemClock();
-  const access = await accessOf(choice, clock);
+  const access = await accessOf(choice, policy, clock);
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
@@ -79,7 +92,6 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
     access,
     transport: new Transport(access, clock, limit, metadata),
     namespace,
-    isNamespaceAssumed: choice.namespace === undefined && access.isNamespaceAssumed === true,
     clock,
     choice: { kubeconfig: file, context, cluster, user, as, asGroup, asUid },
   };
@@ -90,18 +102,73 @@ function limitOf(text = '0'): number | undefined {
   return milliseconds(duration, '--request-timeout') || undefined;
 }
 
-async function accessOf(choice: OpenOptions, clock: Clock): Promise<PodAccess> {
-  const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
+async function accessOf(
+  choice: OpenOptions,
+  policy: PodPolicy,
+  clock: Clock,
+): Promise<ClusterAccess> {
+  const { kubeconfig, context, cluster, user, inCluster = false } = choice;
   const isChosen = [kubeconfig, context, cluster, user].some((one) => one !== undefined);
-  const inPod = !isChosen && isInCluster(process.env) && inClusterAccess(process.env, clock);
-  if (inPod && (as ?? asGroup ?? asUid) === undefined) return inPod;
+  if (inCluster && isChosen) {
+    throw invalid(
+      "--in-cluster (option inCluster) uses the Pod's service account: remove it, or the kubeconfig, context, cluster and user",
+    );
+  }
+  if (isChosen || !(inCluster || isInCluster(process.env))) return fromKubeconfig(choice, clock);
+  const pod = inClusterAccess(process.env, clock);
+  const required = (namespace: string | undefined): string =>
+    choice.namespace ?? namespace ?? policy.fallbackNamespace ?? noNamespace();
+  if (inCluster || policy.kubeconfig === 'ignore' || !hasKubeconfig()) {
+    return fromPod(pod, required(pod.namespace), choice);
+  }
+  const { checkKubeconfigAgrees, kubectlTarget } = await import('./config/pod-kubeconfig.ts');
+  if (policy.kubeconfig !== 'follow') {
+    checkKubeconfigAgrees(pod, choice.namespace);
+    return fromPod(pod, required(pod.namespace), choice);
+  }
+  const target = kubectlTarget(pod);
+  const namespace = required(target.namespace);
+  if (!target.usesKubeconfig) return fromPod(pod, namespace, choice);
+  return Object.assign(await fromKubeconfig(choice, clock), { namespace });
+}
+
+/** The user of a container may have no home directory. */
+function hasKubeconfig(): boolean {
+  return unlessThrown(defaultKubeconfigs)?.some((file) => existsSync(file)) ?? false;
+}
+
+/** The token names a namespace too, but other processes may hold the same locks in `default`. */
+function noNamespace(): never {
+  throw new LeaseholdError(
+    'CONFIGURATION',
+    `the volume of this Pod's token has no file "namespace". Add that file by the downward API, or pass --namespace (option namespace; --election-namespace for the operator). All processes that share a lock must use the same namespace`,
+  );
+}
+
+async function fromPod(
+  pod: PodAccess,
+  namespace: string,
+  overrides: Overrides,
+): Promise<ClusterAccess> {
+  // A copy would freeze the getter `tls`, which follows a rotation of the CA.
+  const access = Object.assign(pod, { namespace });
+  const acting = actingOf(overrides);
+  if (Object.keys(acting).length === 0) return access;
+  const { impersonation } = await import('./config/kubeconfig.ts');
+  return Object.assign(access, { headers: impersonation(acting) });
+}
+
+async function fromKubeconfig(choice: OpenOptions, clock: Clock): Promise<ClusterAccess> {
+  const { kubeconfig, context, cluster, user } = choice;
   // Imported on demand, because the module loads a YAML parser and other code that most Pods do not need.
-  const { kubeconfigAccess, impersonation } = await import('./config/kubeconfig.ts');
-  const acting = {
+  const { kubeconfigAccess } = await import('./config/kubeconfig.ts');
+  return kubeconfigAccess({ kubeconfig, context, cluster, user, acting: actingOf(choice) }, clock);
+}
+
+function actingOf({ as, asGroup, asUid }: Overrides): Record<string, unknown> {
+  return {
     ...(as === undefined ? {} : { as }),
     ...(asGroup === undefined ? {} : { 'as-groups': [asGroup].flat() }),
     ...(asUid === undefined ? {} : { 'as-uid': asUid }),
   };
-  if (inPod) return Object.assign(inPod, { headers: impersonation(acting) });
-  return kubeconfigAccess({ kubeconfig, context, cluster, user, acting }, clock);
 }

@@ -214,7 +214,7 @@ export class Supervisor {
     const key = JSON.stringify(choice);
     let opened = this.#clusters.get(key);
     if (!opened) {
-      opened = openCluster(choice);
+      opened = openCluster({ ...choice, namespace: process.namespace }, { kubeconfig: 'ignore' });
       this.#clusters.set(key, opened);
       // Do not cache a failure. The kubeconfig may have been fixed by the next call.
       opened.catch(() => this.#clusters.delete(key));

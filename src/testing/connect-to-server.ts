@@ -19,7 +19,7 @@ import { CONNECT_TO_SERVER } from './signatures.ts';
  */
 export async function connectToServer(
   server: ApiServer,
-  options: Omit<ConnectOptions, 'kubeconfig' | 'context'> = {},
+  options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'inCluster'> = {},
 ): Promise<Leasehold> {
   // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
   checkArguments('connectToServer()', CONNECT_TO_SERVER, arguments, ownerOf);

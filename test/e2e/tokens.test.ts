@@ -66,12 +66,11 @@ test('a token from a Secret causes a warning, until the downward API names the P
   expect(await connectWith(volume, {}, DOWNWARD_API)).toBe(world().namespace);
 });
 
-test('without the file namespace, a program stays in default, and each remedy ends the warning', async () => {
+test('without the file namespace, connect() fails, and each remedy works', async () => {
   const { namespace } = world();
   const volume = { projected: { sources: SOURCES } };
   const unchecked = { checkPermissions: false };
-  expect(await connectWith(volume)).toMatch(new RegExp(`^FORBIDDEN: .*namespace to ${namespace}`));
-  expect(await connectWith(volume, unchecked)).toMatch(/^default: .*add that file/);
+  expect(await connectWith(volume)).toMatch(/^CONFIGURATION: .*has no file "namespace"/);
   expect(await connectWith(volume, { ...unchecked, namespace: 'default' })).toBe('default');
   expect(await connectWith(volume, { namespace })).toBe(namespace);
   expect(await connectWith({ projected: { sources: [...SOURCES, NAMESPACE_FILE] } })).toBe(

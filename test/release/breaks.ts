@@ -93,6 +93,10 @@ export const BREAKS: readonly Break[] = [
 
   // Kubeconfigs and command lines
   { step: 'A kubeconfig has at most 10 MiB.' },
+  { step: 'Choose between a Pod and its kubeconfig.' },
+  { step: 'Name the namespace if the token has no such file.' },
+  { step: 'In a Pod, commands that show or repair follow the kubeconfig.' },
+  { step: 'Ambiguous command lines exit with 64.' },
 
   // Commands under a lock
 

@@ -30,7 +30,7 @@ export async function rejectInternalLock(api: Pick<LeaseApi, 'get'>, lock: strin
 
 /** Like {@link rejectInternalLock}, but opens its own connection to the API server. */
 export async function rejectInternalLockIn(flags: ClusterFlags, lock: string): Promise<void> {
-  const { transport, namespace } = await openCluster(flags);
+  const { transport, namespace } = await openCluster(flags, 'reject');
   try {
     await rejectInternalLock(leaseApi(transport, namespace, DEADLINE_MS), lock);
   } finally {

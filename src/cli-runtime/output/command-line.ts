@@ -12,6 +12,7 @@ import { shellWord } from './escape.ts';
 export interface Connection {
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
+  readonly inCluster?: boolean | undefined;
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
   readonly as?: string | undefined;
@@ -27,7 +28,8 @@ export interface Invocation {
   readonly connection: Connection;
 }
 
-type Flags = Readonly<Partial<Record<keyof Connection, string>>>;
+type Key = Exclude<keyof Connection, 'inCluster'>;
+type Flags = Readonly<Partial<Record<Key, string>>>;
 
 const CLUSTER_FLAGS = {
   kubeconfig: '--kubeconfig',
@@ -72,10 +74,11 @@ type Argument = string | readonly string[];
  * then recognizes the command and keeps it on one line, because a first line alone would run without the flags.
  */
 export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
+  const words = interpolate(literals, values);
   // A command that already has `--as` must not get a second set of impersonation flags.
   const impersonates = literals.some((text) => text.includes(' --as '));
-  const flags = flagText(impersonates ? CLUSTER_FLAGS : KUBECTL_FLAGS);
-  const text = render(interpolate(literals, values), flags);
+  const flags = flagText(words[0], impersonates ? CLUSTER_FLAGS : KUBECTL_FLAGS);
+  const text = render(words, flags);
   return text.replace(/^leasehold /, `${current.program} `);
 }
 
@@ -83,7 +86,7 @@ export function cmd(literals: TemplateStringsArray, ...values: readonly Argument
 export function commandText(command: Command): string {
   const [program, ...words] = command;
   if (program !== 'leasehold' && program !== 'kubectl') return plainCommandText(command);
-  const flags = flagText(words.includes('--as') ? CLUSTER_FLAGS : KUBECTL_FLAGS);
+  const flags = flagText(program, words.includes('--as') ? CLUSTER_FLAGS : KUBECTL_FLAGS);
   return render(command.map(quoted), flags).replace(/^leasehold /, `${current.program} `);
 }
 
@@ -119,19 +122,20 @@ export function helmCmd(
 ): string | undefined {
   const { cluster, user, asUid } = current.connection;
   if ((cluster ?? user ?? asUid) !== undefined) return undefined;
-  return render(interpolate(literals, values), flagText(HELM_FLAGS));
+  return render(interpolate(literals, values), flagText('helm', HELM_FLAGS));
 }
 
 /**
  * Matches a suggested shell command in an error message of the library. The command is always at the end of the
  * message, and has no quotes. The command lacks the connection flags, because only the CLI knows those flags.
  */
-const LIBRARY_COMMAND = /: (?:leasehold|kubectl) [\w./=@ -]+$/;
+const LIBRARY_COMMAND = /: (leasehold|kubectl) [\w./=@ -]+$/;
 
 /** Adds the connection flags to the suggested shell command in a library error message. */
 export function withConnectionFlags(message: string): string {
-  const flags = flagText(KUBECTL_FLAGS);
-  return LIBRARY_COMMAND.test(message) && !message.endsWith(flags) ? message + flags : message;
+  const [, program] = LIBRARY_COMMAND.exec(message) ?? [];
+  const flags = flagText(program, KUBECTL_FLAGS);
+  return program !== undefined && !message.endsWith(flags) ? message + flags : message;
 }
 
 /** Returns the quoted words of a template. NUL can separate them, because quoting escapes that character. */
@@ -145,12 +149,15 @@ function interpolate(literals: readonly string[], values: readonly Argument[]): 
 }
 
 /** Formats the connection flags. The result has a leading space, unless it is empty. */
-function flagText(flags: Flags): string {
-  return (Object.entries(flags) as [keyof Connection, string][])
+function flagText(program: string | undefined, flags: Flags): string {
+  // kubectl and Helm have no such flag, but use the Pod's service account if their kubeconfig is empty.
+  const inCluster = program === 'leasehold' ? ' --in-cluster' : ' --kubeconfig /dev/null';
+  const others = (Object.entries(flags) as [Key, string][])
     .flatMap(([key, flag]) =>
       [current.connection[key] ?? []].flat().map((value) => ` ${flag} ${quoted(value)}`),
     )
     .join('');
+  return current.connection.inCluster ? inCluster + others : others;
 }
 
 /** Quotes a shell word if necessary. Typical paths, selectors, email addresses and EKS context names stay unquoted. */

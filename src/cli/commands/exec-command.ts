@@ -50,8 +50,7 @@ The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
 that the command writes to should reject lower tokens.
 
-Put -- before the command. Otherwise leasehold takes flags such as -n away from
-the command, and prints a warning.
+Put -- before the command, so that its flags are not taken for leasehold's.
 
 When leasehold gets a signal
   it forwards the signal to the command's process group, and keeps the lock

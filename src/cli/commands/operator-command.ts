@@ -120,7 +120,10 @@ async function operate(flags: OperatorFlags): Promise<number> {
   const { namespace: namespaces, electionNamespace, kubeconfig, context } = flags;
   for (const namespace of namespaces ?? []) checkNamespace(namespace);
   const patterns = holderPatterns(flags.holderPattern);
-  const cluster = await openCluster({ namespace: electionNamespace, kubeconfig, context });
+  const cluster = await openCluster(
+    { namespace: electionNamespace, kubeconfig, context },
+    { kubeconfig: 'ignore' },
+  );
   const level = flags.verbose ? 'debug' : 'info';
   const logger = pino(
     { name: 'leasehold-operator', level },

@@ -137,7 +137,7 @@ async function runServer(
     flags,
     // Clients ignore the late messages of a partition's previous owner.
     { ttl: flags.ttl, crashDelay: 0, onEvent },
-    { isSupervised: true, onRenewal: metrics.onRenewal },
+    { kubeconfigInPod: 'ignore', isSupervised: true, onRenewal: metrics.onRenewal },
   );
   const probes = await serveProbes(metrics, httpPort);
   try {

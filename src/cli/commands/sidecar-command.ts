@@ -133,7 +133,7 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     open(
       flags,
       { ...options, ttl: flags.ttl, crashDelay: flags.crashDelay, onEvent },
-      { isForOthers: true, onRenewal: metrics?.onRenewal },
+      { kubeconfigInPod: 'ignore', isForOthers: true, onRenewal: metrics?.onRenewal },
     ),
   );
   const leasehold = await rejectOnAbort(opening, signals.waiting);

@@ -7,7 +7,7 @@ import { exitCodeOf, forwardSignals } from '../../supervisor/application.ts';
 /** Environment variables that can lead a client to another cluster. */
 const CLUSTER_VARIABLES: ReadonlySet<string> = new Set([
   'KUBECONFIG',
-  // In a Pod, such as a CI runner, leasehold prefers the service account to `KUBECONFIG`.
+  // In a Pod, such as a CI runner, a client rejects a `KUBECONFIG` that names another cluster.
   'KUBERNETES_SERVICE_HOST',
   'KUBERNETES_SERVICE_PORT',
   // Other Kubernetes clients and Helm take the API server's address from these.

@@ -10,9 +10,9 @@ const DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Matches the in-cluster DNS names of the API server. */
 const SERVICE_NAME = /^kubernetes\.default(\.svc(\.cluster\.local)?)?$/;
 
-export interface PodAccess extends ClusterAccess {
-  /** Whether the namespace is `default` only because the token's volume has no file `namespace`. */
-  readonly isNamespaceAssumed?: boolean;
+export interface PodAccess extends Omit<ClusterAccess, 'namespace'> {
+  /** Undefined if the token's volume has no file `namespace`. */
+  readonly namespace: string | undefined;
 }
 
 /** Whether this process runs in a Pod with a service account. */
@@ -60,9 +60,7 @@ export function inClusterAccess(
   const namespace = read(`${directory}/namespace`)?.trim();
   return {
     server,
-    // Do not take the token's namespace: released versions use `default`, and must find the same locks.
-    namespace: namespace || 'default',
-    isNamespaceAssumed: !namespace,
+    namespace: namespace || undefined,
     source: `the service account of this Pod${tls().ca ? '' : ' (it has no ca.crt)'}`,
     get tls() {
       return tls();
@@ -74,7 +72,7 @@ export function inClusterAccess(
 function missing(what: string): LeaseholdError {
   return new LeaseholdError(
     'CONFIGURATION',
-    `this Pod has no service account to use: ${what} is missing or empty`,
+    `there is no service account of a Pod to use: ${what} is missing or empty`,
   );
 }
 

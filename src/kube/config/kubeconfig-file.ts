@@ -1,5 +1,4 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { delimiter, dirname, resolve, sep } from 'node:path';
 import { textOf } from '../../util/errors.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
@@ -12,6 +11,7 @@ import {
   type Fields,
   type Shape,
 } from './kubeconfig-fields.ts';
+import { defaultKubeconfigs, homeKubeconfig } from './kubeconfig-paths.ts';
 import { MAX_BYTES, parseYaml } from './kubeconfig-yaml.ts';
 
 /** Values that override those of the selected kubeconfig context. */
@@ -93,10 +93,46 @@ export function readKubeconfig(
   context: string | undefined,
   overrides: KubeconfigOverrides = {},
 ): KubeconfigContext {
-  const listed = (process.env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
-  const fallback = resolve(homedir(), '.kube', 'config');
-  const files = file !== undefined ? [file] : listed.length > 0 ? listed : [fallback];
-  const source = `kubeconfig ${files.join(delimiter).replace(fallback, '~/.kube/config')}`;
+  const { config, source, files, found } = readFiles(file, context);
+  if (found === 0) throw noClusterError(source, missing(files));
+  return selectContext(config, source, context, overrides);
+}
+
+/** Where the current context of the default kubeconfig points. */
+export interface CurrentContext {
+  readonly source: string;
+  readonly context: string;
+  readonly server: string | undefined;
+  readonly hasProxy: boolean;
+  readonly namespace: string | undefined;
+}
+
+/**
+ * Reads the current context without its user, so that no credentials are needed. Undefined if there is none.
+ *
+ * @throws LeaseholdError `CONFIGURATION`
+ */
+export function readCurrentContext(): CurrentContext | undefined {
+  const { config, source } = readFiles(undefined, undefined);
+  const name = config.currentContext;
+  if (name === undefined) return undefined;
+  const context = contextOf(config, source, name);
+  const cluster = itemOf(config, 'clusters', text(context, 'cluster') ?? '');
+  return {
+    source,
+    context: name,
+    server: serverOf(cluster),
+    hasProxy: text(cluster, 'proxy-url') !== undefined,
+    namespace: text(context, 'namespace'),
+  };
+}
+
+function readFiles(
+  file: string | undefined,
+  context: string | undefined,
+): { config: Kubeconfig; source: string; files: readonly string[]; found: number } {
+  const files = file === undefined ? defaultKubeconfigs() : [file];
+  const source = `kubeconfig ${files.join(delimiter).replace(homeKubeconfig(), '~/.kube/config')}`;
   const config: Kubeconfig = {
     clusters: new Map(),
     users: new Map(),
@@ -113,8 +149,7 @@ export function readKubeconfig(
     }
     merge(config, document, path);
   }
-  if (found === 0) throw noClusterError(source, missing(files));
-  return selectContext(config, source, context, overrides);
+  return { config, source, files, found };
 }
 
 function missing(files: readonly string[]): string {
@@ -130,11 +165,7 @@ function selectContext(
 ): KubeconfigContext {
   const name = requested ?? config.currentContext;
   if (name === undefined) throw noClusterError(source, 'it has no current-context');
-  if (!config.contexts.has(name)) {
-    const names = [...config.contexts.keys()].join(', ') || 'none';
-    throw configError(source, `has no context named ${name}; available contexts: ${names}`);
-  }
-  const context = itemOf(config, 'contexts', name);
+  const context = contextOf(config, source, name);
   const named = (section: 'clusters' | 'users', key: 'cluster' | 'user'): Fields => {
     const given = overrides[key];
     const of = given ?? text(context, key);
@@ -147,14 +178,10 @@ function selectContext(
     throw configError(source, `context ${name} names the ${key} ${of}, which is not defined`);
   };
   const cluster = named('clusters', 'cluster');
-  const written = text(cluster, 'server');
-  if (written === undefined) {
+  const server = serverOf(cluster);
+  if (server === undefined) {
     throw noClusterError(source, `context ${name} has no cluster with a server`);
   }
-  const scheme = (found: string): string => found.toLowerCase();
-  const server = HOST_AND_PORT.test(written)
-    ? `http://${written}`
-    : written.replace(/^https?:/i, scheme);
   return {
     source,
     context: name,
@@ -164,7 +191,21 @@ function selectContext(
   };
 }
 
-/** Returns the validated fields of the named cluster, user or context. The caller must check that the name exists. */
+function contextOf(config: Kubeconfig, source: string, name: string): Fields {
+  if (config.contexts.has(name)) return itemOf(config, 'contexts', name);
+  const names = [...config.contexts.keys()].join(', ') || 'none';
+  throw configError(source, `has no context named ${name}; available contexts: ${names}`);
+}
+
+function serverOf(cluster: Fields): string | undefined {
+  const written = text(cluster, 'server');
+  if (written === undefined) return undefined;
+  return HOST_AND_PORT.test(written)
+    ? `http://${written}`
+    : written.replace(/^https?:/i, (scheme) => scheme.toLowerCase());
+}
+
+/** Returns the validated fields of the named cluster, user or context. They are empty if the name does not exist. */
 function itemOf(config: Kubeconfig, section: Section, name: string): Fields {
   const item = config[section].get(name);
   if (!item) return {};

@@ -6,15 +6,15 @@ import { useFixture } from '../../support/fixture.ts';
 const fixture = useFixture();
 
 test.each(['exec', 'elect'])(
-  '%s warns if it takes a flag of the command, and `--` fixes that',
+  '%s fails if it would take a flag of the command, and `--` fixes that',
   async (verb) => {
     const { run, namespace } = fixture();
     const command = ['echo', 'restart', '-n', namespace];
     expect(await run(verb, 'web', ...command)).toMatchObject({
-      code: 0,
-      output: 'restart\n',
+      code: 64,
+      output: '',
       errors:
-        "leasehold: warning: echo does not get '-n', which leasehold takes for its own. Put the flags for leasehold first, and then '--' before echo\n",
+        "leasehold: '-n' could be meant for leasehold or for the command. Put the flags for leasehold first, and then '--' before the command\n",
     });
     expect(await run(verb, 'web', `-n=${namespace}`, '--', ...command, '-n=1')).toMatchObject({
       code: 0,
@@ -24,18 +24,15 @@ test.each(['exec', 'elect'])(
   },
 );
 
-test.each(['-x1', 'invoices\n'])(
-  'the suggested command resumes the lock %j in sh',
-  async (name) => {
-    const { output } = await fixture().run('resize', '--permits', '0', '-y', '--', name);
-    const [, words = ''] = /To end the pause: (?:npx )?leasehold resume (.*)/.exec(output) ?? [];
-    const args = ['-c', `"$0" "$1" resume -y -o=json ${words}`, process.execPath, MAIN];
-    expect(await Program.spawn('sh', args, fixture().environment).finished).toMatchObject({
-      code: 0,
-    });
-    expect(await fixture().run('exec', '--try', '--', name, 'true')).toMatchObject({ code: 0 });
-  },
-);
+test.each(['-x1', '-x\t1'])('the suggested command resumes the lock %j in sh', async (name) => {
+  const { output } = await fixture().run('resize', '--permits', '0', '-y', '--', name);
+  const [, words = ''] = /To end the pause: (?:npx )?leasehold resume (.*)/.exec(output) ?? [];
+  const args = ['-c', `"$0" "$1" resume -y -o=json ${words}`, process.execPath, MAIN];
+  expect(await Program.spawn('sh', args, fixture().environment).finished).toMatchObject({
+    code: 0,
+  });
+  expect(await fixture().run('exec', '--try', '--', name, 'true')).toMatchObject({ code: 0 });
+});
 
 test('exec --permits runs that many commands at a time', async () => {
   const { start, run } = fixture();

@@ -66,11 +66,12 @@ test('unreserve prints one line for a free lock', async () => {
   });
 });
 
-test('an empty reason swallows --try with a warning, unless it is quoted', async () => {
+test('an empty reason before --try is an error, unless it is quoted', async () => {
   const command = `reserve prod -n ${fixture().namespace} --owner`;
   const unquoted = await paste(`${command} alice --reason $UNSET --try`);
-  expect(unquoted.code).toBe(0);
-  expect(unquoted.errors).toContain("warning: '--try' is used as the value of '--reason'");
+  expect(unquoted.code).toBe(64);
+  expect(unquoted.errors).toContain("'--reason' has no value, because '--try' follows it");
+  expect(await paste(`${command} alice --reason=--try`)).toMatchObject({ code: 0 });
   const quoted = await paste(`${command} bob --reason "$UNSET" --try`);
   expect(quoted.code).toBe(75);
   expect(quoted.errors).toMatch(/^leasehold: lock prod is taken/);

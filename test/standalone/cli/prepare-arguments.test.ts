@@ -10,27 +10,33 @@ const prepare = (line: string) => prepareArguments(program, line.split(' '));
 test.each([
   ['ls -n=billing -o=json', 'ls -n billing -o json'],
   ['-n=billing ls', 'ls -n billing'],
+  ['--in-cluster -n billing ls', 'ls --in-cluster -n billing'],
+  ['-n billing -n=shop describe db', 'describe -n billing -n shop db'],
   ['ls -Ao=json -l=app=web', 'ls -Ao json -l app=web'],
   ['describe db -o=yaml', 'describe db -o yaml'],
   ['exec db -n=billing -- tool -n=other', 'exec db -n billing -- tool -n=other'],
   ['exec --ttl 5m db -n=billing tool', 'exec --ttl 5m db -n billing tool'],
 ])('rewrites "%s" to "%s"', (line, expected) => {
-  expect(prepare(line)).toEqual({ words: expected.split(' '), warnings: [] });
+  expect(prepare(line)).toEqual(expected.split(' '));
 });
 
 test.each([
-  'exec db tool -n=other',
   'elect db -- tool -n=other',
   'run -- tool -n=other',
   'dev -- tool -o=json',
-  'pause report --reason -n=1',
+  'pause report --reason -x=1',
+  'pause report --reason==1',
+  'elect db --priority -1 -- tool -1e-5',
+  'ls -Ao json',
+  '-n billing',
+  '--help ls',
   'describe -- -n=name',
   'ls -n=',
   'ls -A=false',
   'ls -lapp=web',
   'unknown -n=billing',
 ])('does not rewrite "%s"', (line) => {
-  expect(prepare(line).words.join(' ')).toBe(line);
+  expect(prepare(line).join(' ')).toBe(line);
 });
 
 test.each([
@@ -38,17 +44,16 @@ test.each([
   ['elect db tool -nstaging --verbose', "'-n', '--verbose'"],
   ['exec -n shop db tool --user anna:secret', "'--user'"],
   ['exec db tool run -- -n 1', "'--'"],
+  ['exec db tool -n=other', "'-n'"],
   ['exec db tool -h', "'-h'"],
-])('warns that "%s" takes %s from the command', (line, flags) => {
-  expect(prepare(line).warnings).toEqual([
-    expect.stringContaining(`tool does not get ${flags}, which`),
-  ]);
+])('rejects "%s", which would take %s from the command', (line, flags) => {
+  expect(() => prepare(line)).toThrow(new RegExp(`^${flags} could be meant for leasehold or`));
 });
 
 test.each(['exec -- nice tool', 'elect --http :4040 -- nice'])(
-  'warns that "%s" has no name before `--`',
+  'rejects "%s", which has no name before `--`',
   (line) => {
-    expect(prepare(line).warnings).toEqual([expect.stringContaining('nice is used as the name')]);
+    expect(() => prepare(line)).toThrow("there is no name before '--'");
   },
 );
 
@@ -60,17 +65,18 @@ test.each([
   ['elect db --value --leader-label -- tool', '--leader-label', '--value'],
   ['elect db --identity --as=ann -- tool', '--as', '--identity'],
   ['exec db --metadata --context=prod -- tool', '--context', '--metadata'],
-])('warns that "%s" takes %s for a value', (line, swallowed, flag) => {
-  expect(prepare(line)).toEqual({
-    words: line.split(' '),
-    warnings: [expect.stringContaining(`'${swallowed}' is used as the value of '${flag}'`)],
-  });
+  ['elect db --identity -- tool', '--', '--identity'],
+  ['exec db -n -- tool', '--', '-n'],
+  ['--context --in-cluster ls', '--in-cluster', '--context'],
+])('rejects "%s", which would take %s for a value', (line, swallowed, flag) => {
+  expect(() => prepare(line)).toThrow(`'${flag}' has no value, because '${swallowed}' follows it`);
 });
 
 test.each(['', '-no deploys today', '--try again later'])(
   'does not take the reason "%s" for a flag',
   (reason) => {
-    expect(prepareArguments(program, ['reserve', 'db', '--reason', reason]).warnings).toEqual([]);
+    const words = ['reserve', 'db', '--reason', reason];
+    expect(prepareArguments(program, words)).toEqual(words);
   },
 );
 
@@ -83,9 +89,9 @@ test.each([
   'exec db --try -- tool -n 1 -- more',
   'exec -- -x1 tool',
   'elect db --http :4040',
-  'elect --value -- db tool',
+  'elect --value=-- db tool',
   'run -- tool',
   'describe -- db',
-])('does not warn about "%s"', (line) => {
-  expect(prepare(line).warnings).toEqual([]);
+])('accepts "%s"', (line) => {
+  expect(prepare(line)).toEqual(line.split(' '));
 });

@@ -63,6 +63,7 @@ describe('a suggested command', () => {
       .filter((one) => !given.includes(one));
     expect(others, 'a new connection flag must be added to command-line.ts').toEqual([
       '--namespace',
+      '--in-cluster',
     ]);
     await open(command.opts());
     const name = "a; rm -rf '$HOME'";
@@ -85,6 +86,14 @@ describe('a suggested command', () => {
     vi.stubEnv('KUBECONFIG', `${file}:${file}.other`);
     await open({});
     expect(cmd`leasehold ls`).toBe('leasehold ls --context staging');
+  });
+
+  it('keeps --in-cluster, and gives kubectl and Helm an empty kubeconfig instead', () => {
+    setInvocation({ connection: { inCluster: true } });
+    expect(cmd`leasehold ls`).toBe('leasehold ls --in-cluster');
+    expect(cmd`kubectl get pods`).toBe('kubectl get pods --kubeconfig /dev/null');
+    expect(helmCmd`helm list`).toBe('helm list --kubeconfig /dev/null');
+    expect(withConnectionFlags('run: leasehold ls')).toBe('run: leasehold ls --in-cluster');
   });
 
   it.each(['-x1', '--', '--force', '-a b'])('puts the name %s last, after `--`', (name) => {

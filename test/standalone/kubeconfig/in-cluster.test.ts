@@ -1,9 +1,12 @@
 import { rmSync } from 'node:fs';
 import { createServer, type ServerOptions } from 'node:https';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { inClusterAccess, isInCluster } from '../../../src/kube/config/in-cluster.ts';
+import {
+  inClusterAccess,
+  isInCluster,
+  type PodAccess,
+} from '../../../src/kube/config/in-cluster.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
-import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
 import {
   createAuthority,
   createServingCertificate,
@@ -21,7 +24,7 @@ describe('the service account of a Pod', () => {
     files.write('token', 'one');
   });
 
-  function access(env: NodeJS.ProcessEnv = ENV, clock = systemClock()): ClusterAccess {
+  function access(env: NodeJS.ProcessEnv = ENV, clock = systemClock()): PodAccess {
     return inClusterAccess(env, clock, files.path());
   }
 
@@ -34,10 +37,10 @@ describe('the service account of a Pod', () => {
     expect(access().tls).toEqual({ ca: 'CA' });
   });
 
-  it('uses the namespace `default` if the namespace file is missing or empty', () => {
-    expect(access().namespace).toBe('default');
+  it('has no namespace if the namespace file is missing or empty', () => {
+    expect(access().namespace).toBeUndefined();
     files.write('namespace', '\n');
-    expect(access().namespace).toBe('default');
+    expect(access().namespace).toBeUndefined();
   });
 
   it('is not used without a token', () => {
@@ -88,7 +91,7 @@ describe('the service account of a Pod', () => {
       { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: port },
       { ...systemClock(), now: () => now },
     );
-    const transport = transportTo(undefined, account);
+    const transport = transportTo(undefined, Object.assign(account, { namespace: 'default' }));
     const read = () => transport.request({ method: 'GET', path: '/leases' });
     expect(await read()).toMatchObject({ kind: 'done' });
     server.setSecureContext(await servedBy(after));
