@@ -77,6 +77,7 @@ export class ShardWorker {
   readonly #startupDelay: AbortSignal;
   readonly #stop = new AbortController();
   #moving: AbortController | undefined;
+  #isDraining = false;
   readonly #backoff: ExponentialBackoff;
 
   /** @param startupDelay - until this signal aborts, the worker takes the shard only if no other member owns it */
@@ -121,6 +122,12 @@ export class ShardWorker {
     });
   }
 
+  /** Like {@link end}, but a wait continues until the previous owner has stopped. The work then does not start. */
+  drain(reason: LeaseholdError): void {
+    this.#isDraining = true;
+    if (this.isOwner) this.end(reason);
+  }
+
   /** Signals the work to stop, or cancels the wait for the lock. */
   end(reason: LeaseholdError): void {
     this.#stop.abort(reason);
@@ -153,6 +160,7 @@ export class ShardWorker {
 
   /** Runs the work while the lock is held. Never rejects. */
   async #runWhileHeld(held: Held): Promise<void> {
+    if (this.#isDraining) return;
     const { name, deps } = this.#context;
     const { shard } = this;
     const { signal, unlink } = linked([held.signal, this.#stop.signal]);

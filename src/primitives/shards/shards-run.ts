@@ -1,3 +1,4 @@
+import { firstAbort } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { LeaseholdError, isLeaseholdError } from '../../util/errors.ts';
 import { Wakeup } from '../../util/wakeup.ts';
@@ -35,6 +36,8 @@ const HANDOVER_TIMEOUT_MS = 10_000;
  * must be released before then.
  */
 const HANDOVER_TIMEOUT_WITH_CLIENTS_MS = 500;
+/** How long work may take to stop before its member rejoins an empty group for it. Saves two writes for quick work. */
+const REJOIN_DELAY_MS = 100;
 
 /**
  * One running member of a sharded group. The member joins the group, recomputes its shards whenever the members change,
@@ -89,10 +92,9 @@ export class ShardsRun {
 
   async #join(stop: AbortSignal): Promise<Membership | undefined> {
     try {
-      const metadata = { ...this.#options.metadata, shards: this.#count };
       const { lease } = leaseName(this.#group.name);
       const membership = await retryRejections(this.#context.deps, lease, stop, () =>
-        this.#group.join({ metadata, signal: stop }),
+        this.#group.join({ metadata: this.#metadata, signal: stop }),
       );
       if (!membership) return undefined;
       membership.signal.addEventListener('abort', this.#wakeup.wake);
@@ -183,10 +185,16 @@ export class ShardsRun {
   /**
    * Leaves the group, which makes the other members queue for this member's shards. Releases each shard when its next
    * owner has queued.
+   *
+   * Members with another count take other locks for the same data, and start when the last member of this count has left.
+   * So no work may run without such a member. All lock servers (`hasClients`) have the same count.
    */
   async #leave(stop: AbortSignal): Promise<void> {
     this.#cancelStartupDelay();
     const reason = this.#stopReason(stop);
+    const mayCountChange = !this.#options.hasClients;
+    if (mayCountChange && this.#workers.size > 0 && (this.#hasOtherCount || !this.#hasOtherMembers))
+      await this.#stopWorkers(reason);
     for (const worker of this.#workers.values()) worker.move(reason);
     const leaving = [...this.#workers.values()].map(({ done }) => done);
     const done = new AbortController();
@@ -197,15 +205,53 @@ export class ShardsRun {
       : HANDOVER_TIMEOUT_MS;
     const until = clock.now() + timeoutMs;
     const cancel = clock.schedule(timeoutMs, this.#wakeup.wake);
-    void Promise.all([this.#membership?.leave(), ...leaving]).then(() => done.abort());
+    const left = this.#membership?.leave();
+    void Promise.all([left, ...leaving]).then(() => done.abort());
+    let rejoined: Promise<void> | undefined;
     while (!done.signal.aborted) {
       // Stop waiting for the next owners if no other member is left, or if the handover has timed out.
       if (!this.#hasOtherMembers || clock.now() >= until) {
         for (const worker of this.#workers.values()) worker.end(reason);
       }
+      if (mayCountChange && this.#workers.size > 0 && !this.#hasOtherMembers)
+        rejoined ??= this.#rejoinUntil(left, done.signal);
       await this.#wakeup.wait();
     }
     cancel();
+    await rejoined;
+  }
+
+  /** If another count waits, also waits for members that have left and still work on shards of this member. */
+  async #stopWorkers(reason: LeaseholdError): Promise<void> {
+    const workers = [...this.#workers.values()];
+    const endAll = (): void => {
+      for (const worker of workers) worker.end(reason);
+    };
+    if (this.#hasOtherCount) for (const worker of workers) worker.drain(reason);
+    else endAll();
+    const cancel = this.#context.deps.clock.schedule(HANDOVER_TIMEOUT_MS, endAll);
+    await Promise.all(workers.map(({ done }) => done));
+    cancel();
+  }
+
+  /** All members of this count have left together, so this one keeps other counts waiting until its work has stopped. */
+  async #rejoinUntil(left: Promise<void> | undefined, done: AbortSignal): Promise<void> {
+    await Promise.all([left, pause(this.#context.deps.clock, REJOIN_DELAY_MS, done)]);
+    if (done.aborted) return;
+    const options = { metadata: this.#metadata, signal: done };
+    // A failure must not prevent the shutdown.
+    const membership = await this.#group.join(options).catch(() => undefined);
+    await firstAbort(done);
+    await membership?.leave();
+  }
+
+  get #metadata(): Member['metadata'] {
+    return { ...this.#options.metadata, shards: this.#count };
+  }
+
+  get #hasOtherCount(): boolean {
+    const counts = this.#group.knownMembers?.map(({ metadata }) => metadata.shards) ?? [];
+    return counts.some((count) => typeof count === 'number' && count !== this.#count);
   }
 
   readonly #isMember = (session: string): boolean =>
