@@ -8,6 +8,7 @@ export type {
   LockOptions,
   AcquireOptions,
   TryOptions,
+  TryResult,
   ReleaseRequest,
   DetectDeadlock,
 } from './primitives/hold/options.ts';

@@ -18,16 +18,8 @@ const worker = new Worker(
   'reports',
   async () => {
     // Do not wait for the lock: the next job is due soon.
-    const held = await leasehold.lock('report').tryAcquire();
-    if (!held) {
-      console.log('skips a job: another one still runs');
-      return;
-    }
-    try {
-      await makeReport(connection, held);
-    } finally {
-      await held.release();
-    }
+    const result = await leasehold.lock('report').tryRun((held) => makeReport(connection, held));
+    if (!result) console.log('skips a job: another one still runs');
   },
   { connection },
 );

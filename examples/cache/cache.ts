@@ -69,21 +69,15 @@ export class Cache {
   /** Recomputes a stale entry, unless another process is already doing so. */
   async #refresh(name: string, make: (signal: AbortSignal) => Promise<string>): Promise<void> {
     try {
-      const held = await this.#leasehold.lock(`cache/${name}`).tryAcquire();
-      if (!held) {
-        await pause(RETRY_DELAY_MS, undefined, { ref: false });
-        return;
-      }
-      try {
+      const result = await this.#leasehold.lock(`cache/${name}`).tryRun(async (held) => {
         // Another process may have refreshed the entry before we acquired the lock.
         const entry = await this.#read(name);
         if (entry?.isFresh) return;
         const value = await make(held.signal);
         const isWritten = await this.#write(name, value, held.fence);
         if (!isWritten) console.log(`${name}: a newer value is already cached`);
-      } finally {
-        await held.release();
-      }
+      });
+      if (!result) await pause(RETRY_DELAY_MS, undefined, { ref: false });
     } catch (error) {
       console.error(`${name} could not be refreshed:`, error);
       await pause(RETRY_DELAY_MS, undefined, { ref: false });

@@ -160,12 +160,9 @@ export const CLIENT_METHODS = {
 
 const LOCK_METHODS = {
   run: running('run', 'timeout', ACQUIRE),
+  tryRun: running('tryRun', 'signal', TRY),
   acquire: waiting('acquire({ timeout })', 'run(work)', ACQUIRE),
-  tryAcquire: waiting(
-    'tryAcquire(), or acquire({ timeout }) to wait',
-    'run(work, { timeout })',
-    TRY,
-  ),
+  tryAcquire: waiting('tryAcquire(), or acquire({ timeout }) to wait', 'tryRun(work)', TRY),
   requestRelease: { options: RELEASE, usage: 'await requestRelease({ reason })' },
 } satisfies Methods;
 
@@ -188,8 +185,9 @@ const PRIMITIVES = new Map([
   }),
   methodsOf(Semaphore, 'a semaphore', {
     run: running('run', 'permits', PERMITS),
+    tryRun: running('tryRun', 'permits', TRY_PERMITS),
     acquire: waiting('acquire({ permits, timeout })', 'run(work)', PERMITS),
-    tryAcquire: waiting('tryAcquire({ permits })', 'run(work, { timeout })', TRY_PERMITS),
+    tryAcquire: waiting('tryAcquire({ permits })', 'tryRun(work)', TRY_PERMITS),
     requestRelease: LOCK_METHODS.requestRelease,
     resize: { positional: [VALUE], usage: 'await resize(permits)' },
   }),

@@ -7,7 +7,7 @@ import type { CallDeps } from './backend.ts';
 import { parseAcquireOptions, parseTryOptions, type CallOptions } from './call-options.ts';
 import { heldAtMost, type Held } from './held.ts';
 import { HoldAll, releaseAll, type HeldAll } from './held-all.ts';
-import type { AcquireOptions, TryOptions } from './options.ts';
+import type { AcquireOptions, TryOptions, TryResult } from './options.ts';
 import type { Lock } from './lock.ts';
 import { NestedHold } from './nested-hold.ts';
 import { runInside } from './run-inside.ts';
@@ -56,15 +56,29 @@ export class LockAll<N extends string = string> {
   ): Promise<T> {
     if (!options.reentrant) return this.runHolding(() => this.acquire(options), work);
     return this.#track(async () => {
-      // The call keeps the locks of enclosing callbacks from now on, also while it waits for its other locks.
       const call = parseAcquireOptions(options, this.#context.deps.clock);
-      const outer = this.#locks.map(({ lock }) => lock.outerHold(call));
-      const nested = outer.map((one) => one && new NestedHold(one, 'run', call));
-      try {
-        return await this.#runWith(this.#combine(await this.#acquireEach(call, nested)), work);
-      } finally {
-        await Promise.all(nested.flatMap((one) => one?.endRun() ?? []));
-      }
+      return this.#keepingOuter(call, async (nested) =>
+        this.#runWith(this.#combine(await this.#acquireEach(call, nested)), work),
+      );
+    });
+  }
+
+  /**
+   * Like {@link LockAll.run}, but skips `work` if one of the locks is taken.
+   *
+   * @returns undefined if `work` was skipped
+   * @throws as {@link Lock.tryRun}
+   */
+  async tryRun<T>(
+    work: ((held: HeldAll<N>) => T | Promise<T>) & Ended<T>,
+    options: TryOptions = {},
+  ): Promise<TryResult<T> | undefined> {
+    return this.#track(async () => {
+      const call = parseTryOptions(options);
+      return this.#keepingOuter(call, async (nested) => {
+        const held = await this.#tryEach(call, nested);
+        return held && { value: await this.#runWith(held, work) };
+      });
     });
   }
 
@@ -97,26 +111,7 @@ export class LockAll<N extends string = string> {
    * @throws LeaseholdError `LOST`, and those of {@link Lock.tryAcquire}
    */
   async tryAcquire(options: TryOptions = {}): Promise<HeldAll<N> | undefined> {
-    const call = parseTryOptions(options);
-    const holds: Held[] = [];
-    try {
-      for (const { lock } of this.#locks) {
-        const held = await lock.tryWhileHolding(holds, { ...call, startsAtMost: false });
-        if (!held) {
-          // If the caller's signal aborts, the releases continue in the background.
-          await unlessAborted(releaseAll(holds), call.signal);
-          return undefined;
-        }
-        holds.push(held);
-      }
-      assertValid(holds);
-    } catch (error) {
-      // The releases may take as long as the outage that caused the error.
-      await unlessAborted(waitForCleanup(this.#context.deps.clock, releaseAll(holds)), call.signal);
-      throw error;
-    }
-    for (const held of holds) heldAtMost(held, call.atMostMs);
-    return this.#combine(holds);
+    return await this.#tryEach(parseTryOptions(options));
   }
 
   /** The status of each lock, in the order of `names`: see {@link Lock.status}. */
@@ -169,6 +164,48 @@ export class LockAll<N extends string = string> {
         `locks ${this.names.join(', ')} were not all granted within ${String(limitOf(options.timeout))} ms: ${error.message}`,
         { cause: error },
       );
+    }
+  }
+
+  /** @param nested - as in `#acquireEach` */
+  async #tryEach(
+    call: CallOptions,
+    nested: readonly (NestedHold | undefined)[] = [],
+  ): Promise<HeldAll<N> | undefined> {
+    const holds: Held[] = [];
+    try {
+      for (const { lock } of this.#locks) {
+        const held =
+          nested[holds.length] ??
+          (await lock.tryWhileHolding(holds, { ...call, startsAtMost: false }));
+        if (!held) {
+          // If the caller's signal aborts, the releases continue in the background.
+          await unlessAborted(releaseAll(holds), call.signal);
+          return undefined;
+        }
+        holds.push(held);
+      }
+      assertValid(holds);
+    } catch (error) {
+      // The releases may take as long as the outage that caused the error.
+      await unlessAborted(waitForCleanup(this.#context.deps.clock, releaseAll(holds)), call.signal);
+      throw error;
+    }
+    for (const held of holds) heldAtMost(held, call.atMostMs);
+    return this.#combine(holds);
+  }
+
+  /** Keeps the locks of enclosing callbacks from now on, also while `task` waits for the other locks. */
+  async #keepingOuter<T>(
+    call: CallOptions,
+    task: (nested: readonly (NestedHold | undefined)[]) => Promise<T>,
+  ): Promise<T> {
+    const outer = this.#locks.map(({ lock }) => lock.outerHold(call));
+    const nested = outer.map((one) => one && new NestedHold(one, 'run', call));
+    try {
+      return await task(nested);
+    } finally {
+      await Promise.all(nested.flatMap((one) => one?.endRun() ?? []));
     }
   }
 

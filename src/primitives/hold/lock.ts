@@ -6,7 +6,7 @@ import type { LockBackend } from './backend.ts';
 import { parseAcquireOptions, parseTryOptions, type CallOptions } from './call-options.ts';
 import { Hold, type Held } from './held.ts';
 import { NestedHold, type OuterHold } from './nested-hold.ts';
-import type { AcquireOptions, ReleaseRequest, TryOptions } from './options.ts';
+import type { AcquireOptions, ReleaseRequest, TryOptions, TryResult } from './options.ts';
 import { enclosingHolds, lossOf, runInside } from './run-inside.ts';
 import { tryHold, untilHeld } from './until-held.ts';
 
@@ -55,18 +55,33 @@ export class Lock {
     return this.#backend.tasks.run(`lock ${this.name}`, async () => {
       // A reentrant call keeps the lock from now on, because the enclosing callback may end before `work` starts.
       const nested = options.reentrant ? this.#nestedHold(this.#parse(options), 'run') : undefined;
-      let held: Held | undefined;
-      try {
-        const own = await (nested ? Promise.resolve(nested) : this.acquire(options));
-        held = own;
-        return await runInside([[this.holdKey, own]], () => work(own));
-      } catch (error) {
-        // After a downgrade, only a callback that succeeds can pass the read lock on to its caller.
-        if (held instanceof Hold) held = held.work.hold;
-        throw error;
-      } finally {
-        await (nested ? nested.endRun() : held?.release());
-      }
+      const held = await (nested ? Promise.resolve(nested) : this.acquire(options));
+      return await this.#runWith(held, work);
+    });
+  }
+
+  /**
+   * Like {@link Lock.run}, but skips `work` if the lock is taken, instead of waiting. See {@link Lock.tryAcquire} for a
+   * holder that seems dead.
+   *
+   * @example
+   * ```ts
+   * const result = await leasehold.lock('report').tryRun(writeReport);
+   * if (!result) console.log('another process writes the report');
+   * ```
+   * @returns undefined if the lock is taken. An outage never counts as that: the call rejects.
+   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran; and the errors of
+   * {@link Lock.tryAcquire}
+   */
+  async tryRun<T>(
+    work: ((held: Held) => T | Promise<T>) & Ended<T>,
+    options: TryOptions = {},
+  ): Promise<TryResult<T> | undefined> {
+    return this.#backend.tasks.run(`lock ${this.name}`, async () => {
+      const call = parseTryOptions(options);
+      const nested = this.#nestedHold(call, 'run');
+      const held = await (nested ? Promise.resolve(nested) : this.tryWhileHolding([], call));
+      return held && { value: await this.#runWith(held, work) };
     });
   }
 
@@ -124,7 +139,7 @@ export class Lock {
 
   /**
    * Returns the holders and waiters of the lock. The result may already be outdated when it arrives: use it for
-   * display, and {@link Lock.tryAcquire} for decisions.
+   * display, and {@link Lock.tryRun} for decisions.
    *
    * Sends one GET for the lock, and one for the session of each process that holds it or waits. For a lock on a lock
    * server, a request to that server replaces the first GET.
@@ -162,6 +177,19 @@ export class Lock {
       throw otherModeError(this.name);
     }
     return undefined;
+  }
+
+  async #runWith<T>(own: Held, work: (held: Held) => T | Promise<T>): Promise<T> {
+    let held = own;
+    try {
+      return await runInside([[this.holdKey, own]], () => work(own));
+    } catch (error) {
+      // After a downgrade, only a callback that succeeds can pass the read lock on to its caller.
+      if (held instanceof Hold) held = held.work.hold;
+      throw error;
+    } finally {
+      await (held instanceof NestedHold ? held.endRun() : held.release());
+    }
   }
 
   #nestedHold(options: CallOptions, call: 'run' | 'acquire'): NestedHold | undefined {

@@ -48,6 +48,12 @@ export interface ReleaseRequest {
   readonly reason?: string;
 }
 
+/** The result of `tryRun`, if the work has run. */
+export interface TryResult<T> {
+  /** What the work returned. */
+  readonly value: T;
+}
+
 export type TryOptions = Omit<AcquireOptions, 'timeout' | 'detectDeadlock'>;
 
 /** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/deadlocks.md`. */

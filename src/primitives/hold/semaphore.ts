@@ -5,7 +5,7 @@ import { numberText } from '../../util/arguments.ts';
 import type { LockBackend } from './backend.ts';
 import { parseAcquireOptions, parseTryOptions } from './call-options.ts';
 import type { Held } from './held.ts';
-import type { PermitOptions, ReleaseRequest, TryPermitOptions } from './options.ts';
+import type { PermitOptions, ReleaseRequest, TryPermitOptions, TryResult } from './options.ts';
 import { runInside } from './run-inside.ts';
 import { tryHold, untilHeld } from './until-held.ts';
 
@@ -47,12 +47,23 @@ export class Semaphore {
     options: PermitOptions = {},
   ): Promise<T> {
     return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
-      const held = await this.acquire(options);
-      try {
-        return await runInside([[undefined, held]], () => work(held));
-      } finally {
-        await held.release();
-      }
+      return await runWith(await this.acquire(options), work);
+    });
+  }
+
+  /**
+   * Like {@link Semaphore.run}, but skips `work` unless enough permits are free and there are no waiters.
+   *
+   * @returns undefined if `work` was skipped
+   * @throws as {@link Lock.tryRun}
+   */
+  async tryRun<T>(
+    work: ((held: Held) => T | Promise<T>) & Ended<T>,
+    options: TryPermitOptions = {},
+  ): Promise<TryResult<T> | undefined> {
+    return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
+      const held = await this.tryAcquire(options);
+      return held && { value: await runWith(held, work) };
     });
   }
 
@@ -116,5 +127,13 @@ export class Semaphore {
     throw invalid(
       `cannot acquire permits of semaphore ${this.name}: request a whole number from 1 to ${String(this.permits)}, not ${numberText(permits)}`,
     );
+  }
+}
+
+async function runWith<T>(held: Held, work: (held: Held) => T | Promise<T>): Promise<T> {
+  try {
+    return await runInside([[undefined, held]], () => work(held));
+  } finally {
+    await held.release();
   }
 }

@@ -13,6 +13,7 @@ const end = async (observed: AsyncIterable<unknown>): Promise<void> => {
 
 const CALLS: Record<string, Call> = {
   'lock.run': (client) => client.lock('a').run(noop),
+  'lock.tryRun': (client) => client.lock('a').tryRun(noop),
   'lock.acquire': (client) => client.lock('a').acquire(),
   'lock.tryAcquire': (client) => client.lock('a').tryAcquire(),
   'lock.requestRelease': (client) => client.lock('a').requestRelease(),

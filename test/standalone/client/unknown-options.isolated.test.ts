@@ -52,7 +52,7 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
     'add() of a counter',
     'metadata',
     (it) => it.counter('a').add(1, untyped({ metadata: {} })),
-    'run(), acquire(), tryAcquire() of a lock',
+    'run(), tryRun(), acquire(), tryAcquire() of a lock',
   ],
 ])(
   '%s rejects the option %s, and says which function has it',

@@ -74,6 +74,7 @@ const STATUS = { status: ['fails'] } as const;
 const HOLDING = {
   ...STATUS,
   run: ['rejects', work],
+  tryRun: ['rejects', work],
   acquire: ['rejects'],
   tryAcquire: ['rejects'],
 } as const;

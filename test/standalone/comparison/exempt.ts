@@ -18,6 +18,10 @@ export const EXEMPT: readonly Exemption[] = [
     reason: 'The embedded API server is compared with a real one, in test/cluster/conformance.',
   },
   {
+    methods: /^(Lock|LockAll|Semaphore)\.tryRun$/,
+    reason: 'The newest release does not have them. Add a program once a release does.',
+  },
+  {
     methods: /^nestjs\/WhileLeading$/,
     reason: 'The newest release does not have it. Add a program once a release does.',
   },
