@@ -22,7 +22,7 @@ await leasehold.election('greetings').run(async (term) => {
   informer.on('change', enqueue);
   informer.list().forEach(enqueue); // the previous leader may have left work undone
 
-  await untilAborted(term.signal); // returning earlier would resign
+  await untilAborted(term.signal); // until the term ends
   informer.off('change', enqueue);
   await queue.idle(); // a handover waits for the running reconcile
   console.log('stopped');

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker, type Job } from 'bullmq';
 import { Redis } from 'ioredis';
-import { untilAborted, type Leasehold } from 'leasehold';
+import { isLeaseholdError, untilAborted, type Leasehold } from 'leasehold';
 
 const { REDIS_URL = 'redis://localhost:6379', STALLED_INTERVAL_MS = 30_000 } = process.env;
 
@@ -28,8 +28,13 @@ async function runWorker(
   connection: Redis,
   signal: AbortSignal,
 ): Promise<void> {
+  // A handover lets waiting jobs finish. After a loss they give up, or the process would exit for stuck work.
+  const lost = new AbortController();
+  void untilAborted(signal).then(() => {
+    if (isLeaseholdError(signal.reason, 'LOST')) lost.abort(signal.reason);
+  });
   // A closed worker cannot run again, so each term creates its own.
-  const worker = new Worker('orders', (job: Job<Order>) => ship(leasehold, job.data), {
+  const worker = new Worker('orders', (job: Job<Order>) => ship(leasehold, job.data, lost.signal), {
     connection,
     autorun: false,
     concurrency: 5,
@@ -48,10 +53,17 @@ async function runWorker(
 }
 
 /** Uses the lock's signal and not the term's, so that a handover lets the job finish. */
-async function ship(leasehold: Leasehold, { number, customer }: Order): Promise<void> {
+async function ship(
+  leasehold: Leasehold,
+  { number, customer }: Order,
+  lost: AbortSignal,
+): Promise<void> {
   console.log(`takes order ${number}`);
-  await leasehold.lock(`customer-${customer}`).run(async ({ signal }) => {
-    await pause(200, undefined, { signal }); // your work
-    console.log(`has shipped order ${number}`);
-  });
+  await leasehold.lock(`customer-${customer}`).run(
+    async ({ signal }) => {
+      await pause(200, undefined, { signal }); // your work
+      console.log(`has shipped order ${number}`);
+    },
+    { signal: lost },
+  );
 }

@@ -1,6 +1,11 @@
 import { linked } from '../util/abort.ts';
 import { abortListeners } from '../util/abort-listeners.ts';
 
+/** A lock, term, job run or shard. Reading `valid` checks the clock, and aborts the work if the time has run out. */
+export interface Protection {
+  readonly valid: boolean;
+}
+
 /** How many signals of finished calls one source keeps in memory for their listeners. */
 export const MAX_RETAINED_SIGNALS = 1_000;
 /** A recount inspects all of these signals, so a full source repeats it only after this many calls. */
@@ -19,6 +24,18 @@ export class AbortSource {
   #isSealed = false;
   #retained: Set<AbortSignal> | undefined;
   #callsAtLimit = 0;
+  #protection: Protection | undefined;
+
+  constructor(protection?: Protection) {
+    this.#protection = protection;
+  }
+
+  /** Returns a function that checks the clock for each source. It keeps no hold in memory that has ended. */
+  static clockCheckOf(sources: readonly AbortSource[]): () => void {
+    return () => {
+      for (const source of sources) void source.#protection?.valid;
+    };
+  }
 
   static signalOf(sources: readonly AbortSource[]): AbortSignal {
     const reason = sources.find(({ reason }) => reason)?.reason;
@@ -78,6 +95,7 @@ export class AbortSource {
     this.#isSealed = true;
     this.#controller = undefined;
     this.#retained = undefined;
+    this.#protection = undefined;
   }
 }
 

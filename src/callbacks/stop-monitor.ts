@@ -14,6 +14,10 @@ const STOP_FRACTION = 0.8;
  * would also end processes whose work stops promptly.
  */
 const LATE_STOP_MS = 1_000;
+/** By default, a shard has this long after its loss. Otherwise an outage would end every member that finishes a batch. */
+const SHARD_STOP_MS = 30_000;
+/** By default, a job exits this long before its next tick, which other processes determine by their own clocks. */
+const TICK_MARGIN_MS = 5_000;
 /** Limits the search through `cause`, which may be circular. */
 const MAX_CAUSES = 8;
 
@@ -29,7 +33,7 @@ export function waitsOf(report: LeaseholdEvent): readonly string[] {
 
 /**
  * Checks that one `run()` callback stops after its signal has aborted. Reports work that does not, and exits the process
- * if `exitOnStuckWork` is set. It has no timers until the signal aborts.
+ * as `exitOnStuckWork` says. It has no timers until the signal aborts.
  */
 export class StopMonitor {
   readonly #deps: Deps;
@@ -64,11 +68,18 @@ export class StopMonitor {
    * Called when the hold is lost or has expired, also during a step-down. The earliest deadline applies.
    *
    * @param takeoverAt - the earliest time at which another process may take over, on the monotonic clock
+   * @param nextRunAt - for a job: when its next run is due, on the same clock
    */
-  onLost(takeoverAt: number): void {
+  onLost(takeoverAt: number, nextRunAt = takeoverAt): void {
     if (this.#abortedAt === undefined) this.#start();
-    const left = takeoverAt - this.#deps.clock.now();
-    this.#exitAfter(left > 0 ? left * STOP_FRACTION : LATE_STOP_MS);
+    const { clock, exitPolicy } = this.#deps;
+    const now = clock.now();
+    const delay = takeoverAt > now ? (takeoverAt - now) * STOP_FRACTION : LATE_STOP_MS;
+    const { kind } = this.#work;
+    if (!exitPolicy?.isDefault || kind === 'election') this.#exitAfter(delay);
+    else if (kind === 'shard') this.#exitAfter(Math.max(delay, SHARD_STOP_MS));
+    else if (kind === 'job') this.#exitAfter(Math.max(delay, nextRunAt - now - TICK_MARGIN_MS));
+    // By default, locks are exempt: in an outage, the exit would end every replica before its work has saved its result.
   }
 
   /** Reports an error that the work has thrown after its signal, unless the error is the abort itself. */
@@ -93,13 +104,17 @@ export class StopMonitor {
   }
 
   #exitAfter(delay: number): void {
-    const { exitPolicy } = this.#deps;
-    if (!exitPolicy) return;
-    this.#schedule(delay, () => {
+    const { exitPolicy, clock } = this.#deps;
+    if (!exitPolicy || this.#hasEnded || delay === Infinity) return;
+    const exit = (): void => {
+      if (exitPolicy.isSuspended?.()) return;
       const event = { type: 'exiting', ...this.#eventFields() } as const;
       this.#report(event);
       exitPolicy.exit(event);
-    });
+    };
+    // The next tick may be days away. If nothing else keeps the process running, no work does.
+    const cancel = exitPolicy.isDefault ? clock.scheduleUnref?.(delay, exit) : undefined;
+    this.#cancels.push(cancel ?? clock.schedule(delay, exit));
   }
 
   #report(event: LeaseholdEvent): void {

@@ -1,15 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
-import { AbortSource, MAX_RETAINED_SIGNALS } from './abort-source.ts';
+import { AbortSource, MAX_RETAINED_SIGNALS, type Protection } from './abort-source.ts';
+import { checkClockOnRead } from './clock-check.ts';
 import { reasonOf } from '../util/abort.ts';
 import { LeaseholdError, textOf } from '../util/errors.ts';
 import { SignalFollower } from './signal-follower.ts';
 import { warnOnce } from '../util/warn-once.ts';
 import { resultOf } from './work-result.ts';
-
-/** A lock, term, job run or shard. Reading `valid` checks the clock, and may abort the scope. */
-interface Protection {
-  readonly valid: boolean;
-}
 
 type Parent = Pick<AbortController, 'signal'>;
 
@@ -28,7 +24,7 @@ const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
  */
 export class WorkScope {
   readonly #protection: Protection;
-  readonly #source = new AbortSource();
+  readonly #source: AbortSource;
   /** The sources of the enclosing scopes. A reference to the parents would keep a whole chain of calls in memory. */
   readonly #inherited: readonly AbortSource[] | undefined;
   #state: 'unstarted' | 'running' | 'returned' | 'threw' = 'unstarted';
@@ -44,6 +40,7 @@ export class WorkScope {
   /** @param parents - their signals abort this scope's signal too, also after the callback has returned */
   constructor(protection: Protection, parents?: readonly Parent[]) {
     this.#protection = protection;
+    this.#source = new AbortSource(protection);
     const sources = parents?.flatMap((one) => (#source in one ? one.#sources : sourcesOf(one)));
     this.#inherited = sources && AbortSource.relevant([...new Set(sources)]);
   }
@@ -94,6 +91,7 @@ export class WorkScope {
       this.#signal = this.#controller.signal;
     }
     sourcesBySignal.set(this.#signal, sources);
+    checkClockOnRead(this.#signal, AbortSource.clockCheckOf(sources));
     return this.#signal;
   }
 

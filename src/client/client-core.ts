@@ -146,6 +146,7 @@ export class ClientCore {
       announcer,
       crashDelayMs,
       locks: this.locks,
+      onShutdown: settings.onShutdown,
       container: identity.container,
       podUid: identity.owner?.uid,
       isTermWatched: sessionSettings.isWatched,

@@ -80,7 +80,8 @@ export async function connectTo(
   const crashDelayMs = parseCrashDelay(options.crashDelay);
   const restAfter = idleTimeoutOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
-  const exitPolicy = exitPolicyOf(options.exitOnStuckWork);
+  // The commands supervise their work themselves, and the exit of a sidecar would end the holds of all its programs.
+  const exitPolicy = exitPolicyOf(options.exitOnStuckWork ?? (isLibrary ? undefined : false));
   if (options.identity === '') {
     throw invalid('identity is empty: give a name, or leave it out');
   }

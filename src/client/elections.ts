@@ -17,6 +17,7 @@ import {
 import type { KeepListed } from '../primitives/election/local-candidate.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Locks } from '../primitives/lock/locks.ts';
+import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { candidateIdentity } from './identity.ts';
 
 interface ElectionsContext {
@@ -27,6 +28,7 @@ interface ElectionsContext {
   readonly principal: Principal;
   readonly announcer: Announcer | undefined;
   readonly locks: Locks;
+  readonly onShutdown: OnShutdown | undefined;
   readonly identity: string;
   readonly container: string | undefined;
   readonly podUid: string | undefined;
@@ -86,11 +88,22 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, deps, tasks, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks, podUid, isTermWatched, crashDelayMs } = this.#context;
+    const {
+      announcer = SILENT,
+      locks,
+      podUid,
+      isTermWatched,
+      crashDelayMs,
+      onShutdown,
+    } = this.#context;
     const pod = podUid === undefined ? undefined : { uid: podUid, container, crashDelayMs };
     const keepListed = candidateList({ deps, locks });
     const context = { api, deps, name, status, principal, announcer, keepListed, container, pod };
-    const election = new Election({ ...context, isTermWatched, crashDelayMs }, tasks, settings);
+    const election = new Election(
+      { ...context, isTermWatched, crashDelayMs, onShutdown },
+      tasks,
+      settings,
+    );
     // If the client is already closed, close the new election too, so that it rejects all calls.
     if (this.#closed) void election.close();
     return election;

@@ -1,6 +1,6 @@
 import type { ExitPolicy } from '../util/deps.ts';
 import { limitOf, secondsHint, textOfDuration, type Duration } from '../util/duration.ts';
-import { invalid } from '../util/errors.ts';
+import { invalid, unlessThrown } from '../util/errors.ts';
 import { explainExit } from './exit-warning.ts';
 import { TEXTS } from './log.ts';
 
@@ -13,16 +13,30 @@ const exitProcess: ExitPolicy['exit'] = (event) => {
   process.exit(1);
 };
 
-/** Parses the option `exitOnStuckWork`. Returns undefined if the option is off. */
+/** A breakpoint outlasts any term. Some runtimes do not implement the inspector. */
+function hasDebugger(): boolean {
+  return unlessThrown(() => process.getBuiltinModule('node:inspector').url()) !== undefined;
+}
+
+/**
+ * Parses the option `exitOnStuckWork`. Returns undefined if the option is off.
+ *
+ * @param simulateExit - replaces the exit in virtual time, which a debugger does not affect
+ */
 export function exitPolicyOf(
   option: boolean | Duration | undefined,
-  exit = exitProcess,
+  simulateExit?: ExitPolicy['exit'],
 ): ExitPolicy | undefined {
-  if (option === undefined || option === false) return undefined;
+  if (option === false) return undefined;
+  const exit = simulateExit ?? exitProcess;
+  if (option === undefined) {
+    const isSuspended = (): boolean => !simulateExit && hasDebugger();
+    return { stepDownMs: undefined, isDefault: true, isSuspended, exit };
+  }
   const stepDownMs = option === true ? DEFAULT_STEP_DOWN_MS : limitOf(option, 'exitOnStuckWork');
   if (stepDownMs !== undefined && stepDownMs < MIN_STEP_DOWN_MS) {
     const remedy = secondsHint(option) ?? "give true, or at least '1s'";
     throw invalid(`exitOnStuckWork is ${textOfDuration(option)}: ${remedy}`);
   }
-  return { stepDownMs, exit };
+  return { stepDownMs, isDefault: false, exit };
 }

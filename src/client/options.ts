@@ -74,11 +74,15 @@ export interface ConnectOptions {
    */
   readonly releaseOnSignals?: boolean | 'unless-handled';
   /**
-   * Whether to exit the process with code 1 if a `run()` callback does not stop after its signal has aborted. After a
-   * loss, the process exits just before another process can take over. After a request to stop, such as `resign()` or
-   * `close()`, it exits after 30 s, or after the duration that you pass. In a Pod, pass less than the termination
-   * grace period. It cannot exit while the event loop is blocked. See `docs/guides/stopping-work.md`.
-   * The default is `false`.
+   * Whether to exit the process with code 1 if a `run()` callback does not stop after its signal has aborted. It cannot
+   * exit while the event loop is blocked. See `docs/guides/stopping-work.md`.
+   *
+   * By default, it exits only after a loss or a job's `atMost`: for a leader before another can take over, for a job
+   * before its next tick or retry, and for a shard after 30 s. Locks are exempt, and so is a process under a debugger.
+   * With `false`, it never exits.
+   *
+   * With `true` or a duration, it exits before any takeover, also for locks. After a request to stop, such as `resign()`
+   * or `close()`, it then exits after 30 s, or after that duration. In a Pod, pass less than the termination grace period.
    */
   readonly exitOnStuckWork?: boolean | Duration;
 }

@@ -19,6 +19,7 @@ export function onShutdownSignal(callback: () => void): () => void {
   callbacks.add(callback);
   passiveListeners().add(onSignal);
   for (const signal of SIGNALS.filter(isHandled)) process.prependListener(signal, onSignal);
+  process.on('newListener', joinHandler);
   process.on('removeListener', leaveUnhandled);
   return () => {
     callbacks.delete(callback);
@@ -37,11 +38,19 @@ function onSignal(): void {
   for (const callback of pending) callback();
 }
 
+/** The application may add its handler later, such as in the callback of an election. */
+function joinHandler(event: string | symbol, listener: object): void {
+  const signal = SIGNALS.find((one) => one === event);
+  if (!signal || passiveListeners().has(listener)) return;
+  if (!process.listeners(signal).includes(onSignal)) process.prependListener(signal, onSignal);
+}
+
 function leaveUnhandled(): void {
   for (const signal of SIGNALS) if (!isHandled(signal)) process.off(signal, onSignal);
 }
 
 function stopListening(): void {
+  process.off('newListener', joinHandler);
   process.off('removeListener', leaveUnhandled);
   for (const signal of SIGNALS) process.off(signal, onSignal);
 }

@@ -21,6 +21,24 @@ export function systemClock(): Clock {
   let uptimeSkew = uptime() * 1_000 - performance.now();
   const here = outsideOfWork(() => new AsyncResource('leasehold'));
   const background = <T>(task: () => T): T => here.runInAsyncScope(task);
+  const schedule = (delay: number, task: () => void, isUnref: boolean): (() => void) => {
+    const due = performance.now() + delay;
+    let timer: NodeJS.Timeout;
+    const wait = (left: number): void => {
+      // Clamp the delay: Node replaces a delay above `MAX_TIMER_MS` with 1 ms, and warns about a negative one.
+      timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
+      if (isUnref) timer.unref();
+    };
+    const fire = (): void => {
+      // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task could run before the
+      // deadline for which it was scheduled.
+      const left = due - performance.now();
+      if (left > 0) wait(left);
+      else task();
+    };
+    background(() => wait(delay));
+    return () => clearTimeout(timer);
+  };
   return {
     background,
     now() {
@@ -38,22 +56,7 @@ export function systemClock(): Clock {
     },
     // Add the fractional part of the monotonic clock, so that timestamps within the same millisecond differ.
     wall: () => Date.now() + (performance.now() % 1),
-    schedule(delay, task) {
-      const due = performance.now() + delay;
-      let timer: NodeJS.Timeout;
-      const wait = (left: number): void => {
-        // Clamp the delay: Node replaces a delay above `MAX_TIMER_MS` with 1 ms, and warns about a negative one.
-        timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
-      };
-      const fire = (): void => {
-        // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task could run before the
-        // deadline for which it was scheduled.
-        const left = due - performance.now();
-        if (left > 0) wait(left);
-        else task();
-      };
-      background(() => wait(delay));
-      return () => clearTimeout(timer);
-    },
+    schedule: (delay, task) => schedule(delay, task, false),
+    scheduleUnref: (delay, task) => schedule(delay, task, true),
   };
 }

@@ -13,7 +13,8 @@ import { CONNECT_TO_SERVER } from './signatures.ts';
 
 /**
  * Connects to an embedded API server as the admin user, over HTTPS and in real time. If your code calls `connect`
- * itself, write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`.
+ * itself, write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`. `exitOnStuckWork` is off by default,
+ * because the exit would end the test runner.
  *
  * @throws LeaseholdError in the same cases as `connect`
  */

@@ -22,7 +22,7 @@ export interface TestProcessOptions {
   readonly namespace?: string;
   /** Called with every event, see `connect`. */
   readonly onEvent?: Observer;
-  /** As in `connect`, but the exit is simulated by {@link TestProcess.crash}. */
+  /** As in `connect`, also by default, but the exit is simulated by {@link TestProcess.crash}. */
   readonly exitOnStuckWork?: boolean | Duration;
 }
 

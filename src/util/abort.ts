@@ -72,13 +72,6 @@ export function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true;
 }
 
-const waitListeners = new WeakSet();
-
-/** Whether the listener belongs to {@link firstAbort} or {@link untilAborted}. It remains if the wait loses a race. */
-export function isWaitListener(listener: object): boolean {
-  return waitListeners.has(listener);
-}
-
 /** Resolves as soon as one of the signals aborts. */
 export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {
@@ -86,7 +79,6 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
       for (const signal of signals) removeSharedListener(signal, onAbort);
       resolve();
     };
-    waitListeners.add(onAbort);
     for (const signal of signals) addSharedListener(signal, onAbort);
     if (signals.some(({ aborted }) => aborted)) onAbort();
   });

@@ -9,6 +9,12 @@ export interface Clock {
   /** Calls `task` after `delay` milliseconds. The returned function cancels it. */
   schedule(delay: number, task: () => void): () => void;
   /**
+   * Like `schedule()`, but the timer does not keep the process running.
+   *
+   * @internal
+   */
+  readonly scheduleUnref?: (delay: number, task: () => void) => () => void;
+  /**
    * Runs `task` synchronously, in the same async context as the callbacks of `schedule()`. Without this function, a
    * background task runs in the caller's context.
    *

@@ -26,6 +26,10 @@ export interface Deps {
 export interface ExitPolicy {
   /** How long work may take to stop while its hold is still renewed. Undefined means no limit. */
   readonly stepDownMs: number | undefined;
+  /** Whether the option was omitted. Locks are then exempt, and shards and jobs have more time. */
+  readonly isDefault: boolean;
+  /** Whether the exit is skipped at this moment. */
+  readonly isSuspended?: () => boolean;
   readonly exit: (event: Extract<LeaseholdEvent, { type: 'exiting' }>) => void;
 }
 

@@ -62,6 +62,8 @@ export const BREAKS: readonly Break[] = [
   // Holds, elections and shards
   { step: 'A signal waits for `release()`.' },
   { step: 'The `atMost` of a lock has a grace period.' },
+  { step: 'Stuck work ends the process.' },
+  { step: 'The callback of an election must not return early.', types: [/leader-returned/] },
 
   // Jobs
   { step: 'A job catches up on its latest missed tick.' },

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import type { Leasehold } from '../../client/leasehold.ts';
 import { isError, isLeaseholdError } from '../../util/errors.ts';
+import { checkClockOnRead } from '../../callbacks/clock-check.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
@@ -179,6 +180,7 @@ export class Redlock extends EventEmitter {
         () => this.#acquireAll(locks, settings),
         (held) => {
           holding = new HeldResources(held, this.#client.clock, undefined, onAbort);
+          checkClockOnRead(signal, () => held.valid);
           const lock = this.#createLock(holding, { resources, duration, settings });
           return routine(signal, { lock, extensions: 0 });
         },

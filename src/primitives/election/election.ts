@@ -1,13 +1,13 @@
 import { isAborted, linked, unlessAborted } from '../../util/abort.ts';
 import type { Candidate } from '../../protocol/candidates.ts';
 import { pause } from '../../util/clock.ts';
-import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { closed, invalid, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { NAME_ANNOTATION } from '../../protocol/lease.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import { TaskTracker } from '../../callbacks/task-tracker.ts';
 import { Campaign, type WonLease } from './campaign.ts';
-import { detectEarlyReturn } from './early-return.ts';
+import type { OnShutdown } from '../lock/recovery.ts';
 import { LeaderObservation, listCandidates, observeLeader, type Leader } from './observe.ts';
 import {
   checkSuccessor,
@@ -21,13 +21,18 @@ import { Term, type Leadership } from './term.ts';
 import { retryRejections } from '../../kube/lease/retry-rejections.ts';
 import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
+interface ClientContext extends ElectionContext {
+  readonly status: StatusReader;
+  readonly onShutdown?: OnShutdown | undefined;
+}
+
 /**
  * Leader election on a plain Lease, in the format of client-go. Candidates in Go, Java, Python and .NET can take part.
  * Create it with {@link Leasehold.election}.
  */
 export class Election {
   readonly name: string;
-  readonly #context: ElectionContext & { readonly status: StatusReader };
+  readonly #context: ClientContext;
   /** Tracks all running work of the client, so that the client's `close()` can wait for it. */
   readonly #tasks: TaskTracker;
   /** Tracks the work of `run()`, so that `resign()` and `transfer()` can wait for it. */
@@ -37,7 +42,6 @@ export class Election {
   #candidate: LocalCandidate;
   #hasCampaigned = false;
   #isCampaigning = false;
-  #hasWarnedOfReturn = false;
   #term: Term | undefined;
   /**
    * Aborted campaigns that are still finishing. Such a campaign may still win the Lease, and then releases the Lease
@@ -46,11 +50,7 @@ export class Election {
   readonly #abortedCampaigns = new Set<Promise<void>>();
 
   /** @internal */
-  constructor(
-    context: ElectionContext & { readonly status: StatusReader },
-    tasks: TaskTracker,
-    settings: ElectionSettings,
-  ) {
+  constructor(context: ClientContext, tasks: TaskTracker, settings: ElectionSettings) {
     this.name = context.name.original;
     this.#context = context;
     this.#tasks = tasks;
@@ -84,9 +84,12 @@ export class Election {
   }
 
   /**
-   * Runs `work` in each term that this process wins. If `work` returns or throws during a term, this process
-   * resigns, and the call resolves or rejects accordingly. If `signal` aborts or the client closes, the call resolves
-   * after `work` has ended.
+   * Runs `work` in each term that this process wins. If `work` throws during a term, this process resigns, and the call
+   * rejects. If `signal` aborts or the client closes, the call resolves after `work` has ended.
+   *
+   * `work` must not return before its `signal` aborts. If it does, the call rejects with `INVALID_ARGUMENT`, and this
+   * process keeps the term until {@link Election.resign}, `close()` or its exit, because what `work` has started may
+   * still run. After SIGTERM or SIGINT, a return resigns, and the call resolves.
    *
    * `work` must stop when its `signal` aborts. The next campaign waits for `work`. An error that `work` throws after
    * its signal is reported as event `teardown-failed`. If a webhook, policy or quota rejects a write, the campaign
@@ -116,9 +119,20 @@ export class Election {
     checkValue(options.value);
     this.#checkOpen();
     const endCandidacy = this.#candidate.retain();
+    // The application's own signal listener may stop the work, which then returns.
+    let isShuttingDown = false;
+    const stopListening = this.#context.onShutdown?.(() => (isShuttingDown = true));
+    const lead = (term: Term): Promise<void> =>
+      this.#leaderTasks.run(`election ${this.name}`, () =>
+        term.run(
+          () => work(term),
+          () => isShuttingDown,
+        ),
+      );
     try {
-      await this.#tasks.run(`election ${this.name}`, () => this.#runTerms(work, options));
+      await this.#tasks.run(`election ${this.name}`, () => this.#runTerms(lead, options));
     } finally {
+      stopListening?.();
       endCandidacy();
     }
   }
@@ -212,7 +226,7 @@ export class Election {
     await Promise.all([this.#term?.resign(), ...this.#abortedCampaigns, this.#candidate.close()]);
   }
 
-  async #runTerms(work: (leadership: Leadership) => unknown, options: StandOptions): Promise<void> {
+  async #runTerms(lead: (term: Term) => Promise<void>, options: StandOptions): Promise<void> {
     const { signal } = options;
     while (!isAborted(signal)) {
       let term: Term;
@@ -225,30 +239,19 @@ export class Election {
       const stop = (): void => void term.retire();
       addSharedListener(signal, stop);
       if (isAborted(signal)) stop();
-      const isEarlyReturn = detectEarlyReturn(term.signal);
       try {
         // The term may have ended before the work could start.
-        if (term.isLeading()) await this.#lead(term, work);
-        if (term.isLeading()) {
-          this.#reportReturn(isEarlyReturn());
-          return;
-        }
+        if (term.isLeading()) await lead(term);
+        if (term.hasLeftWork) throw earlyReturnError(this.name);
+        if (term.isLeading()) return;
       } finally {
         removeSharedListener(signal, stop);
-        await term.resign();
-        term.lease.workHasEnded = true;
+        if (!term.hasLeftWork) {
+          await term.resign();
+          term.lease.workHasEnded = true;
+        }
       }
     }
-  }
-
-  #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
-    return this.#leaderTasks.run(`election ${this.name}`, () => term.run(() => work(term)));
-  }
-
-  #reportReturn(isEarly: boolean): void {
-    const type = isEarly && !this.#hasWarnedOfReturn ? 'leader-returned-early' : 'leader-returned';
-    this.#hasWarnedOfReturn ||= isEarly;
-    this.#context.deps.observe({ type, election: this.name });
   }
 
   async #acquireDespiteRejections(options: StandOptions): Promise<Term> {
@@ -348,4 +351,10 @@ export class Election {
     if (!this.#closing.signal.aborted) return;
     throw closed();
   }
+}
+
+function earlyReturnError(name: string): LeaseholdError {
+  return invalid(
+    `the callback of election ${name} has returned before its signal aborted: start the work, await untilAborted(signal), and stop the work in finally. For work that ends, use a lock, or abort the signal that you pass to run(). This process keeps the term until resign(), close() or its exit, because the work may still be running`,
+  );
 }

@@ -91,6 +91,7 @@ export class Term implements Leadership {
   readonly #onEnd: () => void;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #stopMonitor: StopMonitor | undefined;
+  #hasLeftWork = false;
   #request: ResignRequest | undefined;
   /** Whether this is the last term, because the process will not campaign again. */
   #isLastTerm = false;
@@ -141,6 +142,11 @@ export class Term implements Leadership {
     return this.valid && !this.signal.aborted;
   }
 
+  /** Whether the callback has returned while leading. Its work then counts as running until a call of `resign()`. */
+  get hasLeftWork(): boolean {
+    return this.#hasLeftWork;
+  }
+
   get validFor(): number {
     return this.valid ? Math.max(0, this.lease.validUntil - this.#clock.now()) : 0;
   }
@@ -171,9 +177,10 @@ export class Term implements Leadership {
   /**
    * Runs the callback of `Election.run()`. A graceful resignation waits for it.
    *
+   * @param mayReturn - whether a return of the callback shows that its work has stopped, although it still leads
    * @throws what the callback throws while it leads. A later error is only reported.
    */
-  async run(work: () => unknown): Promise<void> {
+  async run(work: () => unknown, mayReturn: () => boolean): Promise<void> {
     const { deps } = this.#candidate.context;
     const monitor = new StopMonitor(
       deps,
@@ -184,11 +191,12 @@ export class Term implements Leadership {
     this.#stopMonitor = monitor;
     try {
       await this.#scope.run(work);
+      this.#hasLeftWork = this.isLeading() && !mayReturn();
     } catch (error) {
       if (this.#scope.hasFailed) throw error;
       monitor.onError(error, this.signal);
     } finally {
-      monitor.onWorkEnded();
+      if (!this.#hasLeftWork) monitor.onWorkEnded();
     }
   }
 
@@ -215,13 +223,12 @@ export class Term implements Leadership {
     );
     await this.#scope.ended();
     // Only `run()` knows that the work of a lost term has ended.
-    if (this.#scope.hasStarted && this.#clock.now() < this.#awaitedUntil)
-      await this.#writeEndNotice();
+    if (this.#isInCallback && this.#clock.now() < this.#awaitedUntil) await this.#writeEndNotice();
   }
 
   /** After a shutdown signal, waits for work whose end only the application can see. */
   async untilResigned(): Promise<void> {
-    if (this.#scope.hasStarted || !this.valid) return;
+    if (this.#isInCallback || !this.valid) return;
     const { releaseWait } = this.#candidate.context.deps;
     await releaseWait?.until(`election ${this.name}`, this.#ended.promise);
   }
@@ -246,6 +253,11 @@ export class Term implements Leadership {
       'ABORTED',
       `leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}; stop the work`,
     );
+  }
+
+  /** Whether the work ends with a callback of `run()`. */
+  get #isInCallback(): boolean {
+    return this.#scope.hasStarted && !this.#hasLeftWork;
   }
 
   get #clock(): Clock {
@@ -301,6 +313,7 @@ export class Term implements Leadership {
   }
 
   #resign(transferTo: string | undefined): Promise<void> {
+    if (this.#hasLeftWork) this.#stopMonitor?.onWorkEnded();
     if (!this.#resigning) {
       const over: PromiseWithResolvers<void> = Promise.withResolvers();
       // Set `#resigning` before `#release()` aborts the signal, because an abort listener may call `resign()` again.

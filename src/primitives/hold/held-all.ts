@@ -1,6 +1,7 @@
 import { linked } from '../../util/abort.ts';
 import type { Duration } from '../../util/duration.ts';
 import { ownMembers } from '../../util/own-members.ts';
+import { checkClockOnRead } from '../../callbacks/clock-check.ts';
 import { HELD_MEMBERS, type Held } from './held.ts';
 
 /** Several locks that this process holds together, until the process releases them or any of the locks is lost. */
@@ -51,7 +52,10 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   }
 
   get signal(): AbortSignal {
-    this.#linked ??= linked(this.holds.map(({ signal }) => signal));
+    if (this.#linked) return this.#linked.signal;
+    const signals = this.holds.map(({ signal }) => signal);
+    this.#linked = linked(signals);
+    checkClockOnRead(this.#linked.signal, anyAborted(signals));
     return this.#linked.signal;
   }
 
@@ -75,6 +79,10 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
+}
+
+function anyAborted(signals: readonly AbortSignal[]): () => boolean {
+  return () => signals.some(({ aborted }) => aborted);
 }
 
 /**

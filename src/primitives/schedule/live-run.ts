@@ -45,6 +45,7 @@ export class LiveRun implements ScheduledRun {
   readonly #begun: StartedRun;
   readonly #clock: Clock;
   readonly #until: number;
+  readonly #untilNextTick: () => number;
   readonly #scope: WorkScope;
   readonly #untracked: ScheduledRun;
   readonly #stopMonitor: StopMonitor;
@@ -52,14 +53,22 @@ export class LiveRun implements ScheduledRun {
   #isOver = false;
   #isInterruptible = false;
 
-  constructor(name: string, begun: StartedRun, deps: Deps) {
+  /** @param untilNextTick - returns the milliseconds until the tick that follows this run's */
+  constructor(name: string, begun: StartedRun, deps: Deps, untilNextTick: () => number) {
+    this.#untilNextTick = untilNextTick;
     this.name = name;
     this.tick = new Date(begun.run.tick);
     this.fence = begun.run.fence;
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;
     this.#clock = deps.clock;
-    const isValid = (): boolean => !this.#isOver && this.#invalidReason() === undefined;
+    const isValid = (): boolean => {
+      if (this.#isOver) return false;
+      const why = this.#invalidReason();
+      // A blocked event loop delays the timer of `atMost`.
+      if (why && !this.#stopReason) this.#abort(why);
+      return why === undefined;
+    };
     const signalOf = (): AbortSignal => this.#scope.signal;
     this.#untracked = {
       name,
@@ -158,8 +167,12 @@ export class LiveRun implements ScheduledRun {
   #abort(reason: LeaseholdError): void {
     const { session } = this.#begun.attempt;
     const abandonedAt = this.#until + GRACE_MS;
-    if (reason.code === 'LOST') this.#stopMonitor.onLost(Math.min(session.takeoverAt, abandonedAt));
-    else if (reason.code === 'TIMEOUT') this.#stopMonitor.onLost(abandonedAt);
+    const nextTickAt = (): number => this.#clock.now() + this.#untilNextTick();
+    if (reason.code === 'LOST') {
+      const takeoverAt = Math.min(session.takeoverAt, abandonedAt);
+      const mayRetry = this.tryNumber <= this.#begun.run.retries;
+      this.#stopMonitor.onLost(takeoverAt, mayRetry ? takeoverAt : nextTickAt());
+    } else if (reason.code === 'TIMEOUT') this.#stopMonitor.onLost(abandonedAt, nextTickAt());
     else this.#stopMonitor.onStopRequested();
     this.#stopReason ??= reason;
     this.#scope.abort(reason);

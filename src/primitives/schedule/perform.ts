@@ -35,7 +35,9 @@ export async function perform<T>(
   const { fence, tryNumber } = run;
   const lateMs = Math.round(run.began - run.tick);
   deps.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
-  const live = new LiveRun(schedule, begun, deps);
+  const untilNextTick = (): number =>
+    (target.ticks.next(run.tick) ?? Infinity) - target.clock.now();
+  const live = new LiveRun(schedule, begun, deps, untilNextTick);
   const end = await live.perform(work, stop);
   const ranMs = Math.round(deps.clock.now() - begun.sentAt);
   const last: LastRun = {

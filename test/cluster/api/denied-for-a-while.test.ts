@@ -4,6 +4,7 @@ import { useFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { client } from '../../../harness/cluster/helpers.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 const USER = 'worker';
 
@@ -17,7 +18,7 @@ function waits(leasehold: Leasehold): Promise<unknown>[] {
   const job = leasehold.job('job', { every: '1s', atMost: '1s' });
   return [
     leasehold.lock('lock').run(() => undefined),
-    leasehold.election('election').run(() => undefined),
+    leadOnce(leasehold.election('election')),
     leasehold.election('election').observe().next(),
     new Promise((resolve, reject) => {
       job.run(resolve).catch(reject);

@@ -6,6 +6,7 @@ import { eventually } from '../../../harness/process/program.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import type { ConnectOptions } from '../../../src/index.ts';
 import { useFixture } from '../../support/fixture.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 const fixture = useFixture();
 const COUNT = 'count/leases.coordination.k8s.io';
@@ -82,7 +83,7 @@ describe('a ResourceQuota on Leases', () => {
     const { leasehold, events } = await connected();
     await leaveRoomFor(0);
     await expect(leasehold.lock('x').acquire()).rejects.toThrow('rejected by ResourceQuota few');
-    const led = leasehold.election('e', LONG_TERM).run(() => undefined);
+    const led = leadOnce(leasehold.election('e', LONG_TERM));
     await eventually('a report', () =>
       events.some((event) => event.type === 'api-trouble' && event.lease === 'e'),
     );
@@ -144,7 +145,7 @@ onlyIf(hasAdmissionPolicies).test(
     await expect(unlabelled.leasehold.lock('x').acquire()).rejects.toThrow('needs an owner');
     const { leasehold } = await connected({ labels: { owner: 'billing' } });
     await leasehold.lock('x').run(() => undefined);
-    await leasehold.election('e', LONG_TERM).run(() => undefined);
+    await leadOnce(leasehold.election('e', LONG_TERM));
     await leasehold.counter('c').add(1);
     expect((await fixture().mustLease('c')).metadata.labels).toMatchObject({ owner: 'billing' });
   },

@@ -25,6 +25,7 @@ import {
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
 import { withMountsOf } from '../../support/mounts.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 /**
  * Tests the library in a namespace that enforces the guard. This file covers elections and the recovery from dead
@@ -130,7 +131,7 @@ test("the guard accepts the application's own labels and annotations, also when 
   await held.release();
   await next;
   for (const { leasehold } of [a, b]) {
-    await leasehold.election('owned-election', LONG_TERM).run(() => undefined);
+    await leadOnce(leasehold.election('owned-election', LONG_TERM));
     await leasehold.counter('owned-counter').add(1);
   }
   expect((await guarded.read('owned-counter'))?.metadata.labels).toMatchObject({

@@ -4,6 +4,7 @@ import { client, until, type Client } from '../../../harness/cluster/helpers.ts'
 import { LONG_TERM } from '../../../harness/util/durations.ts';
 import type { Leasehold } from '../../../src/index.ts';
 import { recordIn } from '../../../src/protocol/record.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 /** Defines tests in which one principal exceeds the guard's limits of 8 waiters and 32 holders in a lock. */
 export function manyCallers(open: () => Guarded): void {
@@ -86,7 +87,7 @@ export function manyCallers(open: () => Guarded): void {
     await Promise.all(members.map((member) => member.leave()));
     await Promise.all(
       jobs.map(({ leasehold }) =>
-        leasehold.election('turns', LONG_TERM).run(() => leasehold.counter('terms').add(1)),
+        leadOnce(leasehold.election('turns', LONG_TERM), () => leasehold.counter('terms').add(1)),
       ),
     );
     expect(await pod.leasehold.counter('terms').get()).toBe(jobs.length);

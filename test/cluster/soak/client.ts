@@ -19,6 +19,7 @@ import {
   type FromClient,
 } from './protocol.ts';
 import { activeResources, takeSample } from './sample.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 /**
  * How long the client stays idle before it measures its resource usage. A lock's watch stays open for 5 s after its
@@ -185,7 +186,7 @@ async function runShortLivedClient(): Promise<void> {
     // Leave these calls pending or unreleased on purpose, so that `close()` has to clean them up.
     const left = [
       hold(own.lock(BLOCKED), {}),
-      own.election(ELECTION, ELECTION_TIMES).run(() => undefined),
+      leadOnce(own.election(ELECTION, ELECTION_TIMES)),
       own.lock(newName('left')).acquire(),
     ].map((one) => one.catch(() => undefined));
     await own

@@ -79,10 +79,6 @@ describe('@WhileLeading', () => {
     await cluster.advance('1m');
     expect([first.signals, second.signals].map(aborted)).toEqual([[true, false], [true]]);
     expect([...warnings, ...errors]).toEqual([]);
-    const types = [...a.process.events, ...b.process.events].map(({ type }) => type);
-    expect(
-      types.filter((type) => type === 'leader-returned' || type === 'leader-returned-early'),
-    ).toEqual([]);
   });
 
   it('delays a handover until the method has ended', async () => {

@@ -88,7 +88,7 @@ describe.each([
 ] as const)('%s', (primitive, kind, exitAfterMs) => {
   const run: Run = RUNS[primitive];
 
-  it('warns once of work that outlives a loss, and does not exit by default', async () => {
+  it('warns once of work that outlives a loss, and does not exit with the option off', async () => {
     const { cluster, first } = await working(run, hang);
     first.disconnect();
     await cluster.advance('2m');
@@ -275,7 +275,7 @@ it.each<[string, Run, number]>([
 it('reports the late error of an abandoned run', async () => {
   await using cluster = new TestCluster();
   const first = cluster.process('first');
-  const running = first.leasehold.job('x', { ...JOB, atMost: '10s' }).tryRun(async () => {
+  const running = first.leasehold.job('x', { every: '1h', atMost: '10s' }).tryRun(async () => {
     await pause(first.leasehold.clock, 30_000);
     throw new Error('late');
   });

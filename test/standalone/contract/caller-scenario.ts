@@ -119,7 +119,8 @@ export class Scenario {
   }
 
   async #client(name: string): Promise<Client> {
-    const process = this.#cluster.process(name);
+    // An exit would end the stale work before it reaches the fence, which these scenarios test.
+    const process = this.#cluster.process(name, { exitOnStuckWork: false });
     return { process, api: await this.#connect(process.leasehold) };
   }
 

@@ -53,31 +53,23 @@ it.each([
   ['docs/guides/migrate.md', AWAIT, 'nodejs-leader-election'],
   [GUIDE, AWAIT, 'orders'],
   [GUIDE, RACE, 'orders'],
-])(
-  'the election in %s with %s runs one consumer in each term, and reports no return',
-  async (page, text, name) => {
-    const block = codeBlockWith(page, text);
-    const first = await start('a', block, text === RACE);
-    const second = await start('b', block, text === RACE);
-    expect(log.splice(0)).toEqual(['a starts']);
-    await cluster.settled(first.leasehold.election(name).resign());
-    await cluster.advance('1s');
-    expect(log.splice(0)).toEqual(['a stops', 'b starts']);
-    second.disconnect();
-    await cluster.advance('1m');
-    expect(log.splice(0)).toEqual(['b stops', 'a starts']);
-    await cluster.settled(first.leasehold.close());
-    expect(log).toEqual(['a stops']);
-    expect(
-      first.events.filter(
-        ({ type }) => type === 'leader-returned' || type === 'leader-returned-early',
-      ),
-    ).toEqual([]);
-  },
-);
+])('the election in %s with %s runs one consumer in each term', async (page, text, name) => {
+  const block = codeBlockWith(page, text);
+  const first = await start('a', block, text === RACE);
+  const second = await start('b', block, text === RACE);
+  expect(log.splice(0)).toEqual(['a starts']);
+  await cluster.settled(first.leasehold.election(name).resign());
+  await cluster.advance('1s');
+  expect(log.splice(0)).toEqual(['a stops', 'b starts']);
+  second.disconnect();
+  await cluster.advance('1m');
+  expect(log.splice(0)).toEqual(['b stops', 'a starts']);
+  await cluster.settled(first.leasehold.close());
+  expect(log).toEqual(['a stops']);
+});
 
 it.each(['a loss', 'close()'])(
-  'the warning after %s names a blocking start as a cause',
+  'the message after %s names a blocking start as a cause',
   async (cause) => {
     const process = await start('a', codeBlockWith(GUIDE, AWAIT), true);
     if (cause === 'a loss') process.disconnect();
@@ -85,7 +77,7 @@ it.each(['a loss', 'close()'])(
     await cluster.advance('1m');
     expect(log).toEqual(['a starts']);
     const texts = [
-      ...process.events.filter((event) => event.type === 'work-stuck').map(TEXTS['work-stuck']),
+      ...process.events.filter((event) => event.type === 'exiting').map(TEXTS.exiting),
       ...process.events.filter((event) => event.type === 'close-waits').map(TEXTS['close-waits']),
     ];
     expect(texts).toEqual([

@@ -31,13 +31,14 @@ describe('Election.run', () => {
     async (end) => {
       const { time, process, election } = soleCandidate();
       let terms = 0;
-      const running = election.run(() => {
+      const done = new AbortController();
+      const work = (): void => {
         terms += 1;
-        if (terms === 2) return;
-        process.host.stall(12_000);
-        if (end === 'throws') throw new Error('of the work');
-      });
-      await time.settled(running);
+        if (terms === 2) done.abort();
+        else process.host.stall(12_000);
+        if (terms === 1 && end === 'throws') throw new Error('of the work');
+      };
+      await time.settled(election.run(work, { signal: done.signal }));
       expect(terms).toBe(2);
     },
   );

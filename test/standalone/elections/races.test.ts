@@ -36,7 +36,10 @@ it('run() starts no work after an abort, whichever microtask after the win it fa
       },
     });
     let outcome = 'skipped';
-    const work = () => (outcome = caller.signal.aborted ? 'started late' : 'started');
+    const work = (): void => {
+      outcome = caller.signal.aborted ? 'started late' : 'started';
+      caller.abort();
+    };
     await time.settled(candidateOf(process).election.run(work, { signal: caller.signal }));
     expect(leaseOf(world).spec?.holderIdentity).toBe('');
     outcomes.add(outcome);

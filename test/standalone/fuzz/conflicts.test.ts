@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { World } from '../support/world/world.ts';
+import { leadOnce } from '../../../harness/util/lead-once.ts';
 
 const TIMES = { leaseDuration: '15s', renewDeadline: '10s', retryPeriod: '2s' } as const;
 const PHASE_MS = 3_000;
@@ -17,10 +18,7 @@ const scenarios: [string, Scenario][] = [
       return () => term.resign();
     },
   ],
-  [
-    'campaigns',
-    (one) => Promise.resolve(() => one.election('election', TIMES).run(() => undefined)),
-  ],
+  ['campaigns', (one) => Promise.resolve(() => leadOnce(one.election('election', TIMES)))],
   [
     'releases a lock',
     async (one) => {

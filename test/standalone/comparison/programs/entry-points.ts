@@ -3,6 +3,7 @@ import { firstAbort } from '../../../../src/util/abort.ts';
 import { SERVICE } from '../../contract/protected-work.ts';
 import type { Stage } from '../stage.ts';
 import { startNest } from './nest.ts';
+import { leadOnce } from '../../../../harness/util/lead-once.ts';
 
 /** It gets its handle on demand, so that it can leave the signal unread. */
 export type Work = (handle: () => { readonly signal: AbortSignal }) => unknown;
@@ -80,7 +81,7 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
   'lockAll.run': run((client) => client.lockAll(['x', 'y'])),
   'semaphore.run': run((client) => client.semaphore('x', { permits: 1 })),
   'lock.run on a lock server': run((client) => client.server(SERVICE).lock('x')),
-  'election.run': run((client) => client.election('x'), {}),
+  'election.run': (client, work) => leadOnce(client.election('x'), (term) => work(() => term)),
   'shards.run': run((client) => client.shards('x', { count: 1 }), {}),
   'job.run': run((client) => client.job('x', JOB), {}),
   'job.run with retries': run((client) => client.job('x', { ...JOB, retries: 1 }), {}),

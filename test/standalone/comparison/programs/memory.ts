@@ -4,6 +4,7 @@ import { collectGarbage } from '../../../../harness/util/collected.ts';
 import type { Leasehold } from '../../../../src/index.ts';
 import { inTestCluster, type Program, type Stage } from '../stage.ts';
 import { startNest } from './nest.ts';
+import { leadOnce } from '../../../../harness/util/lead-once.ts';
 
 const CALLS = 1_300;
 
@@ -31,7 +32,7 @@ async function startService(client: Leasehold, { build, sleep }: Stage) {
 
 const SHAPES: Record<string, Shape> = {
   'lock.run in election.run': (client, loop) =>
-    client.election('leader').run(() => loop((work) => client.lock('x').run(work))),
+    leadOnce(client.election('leader'), () => loop((work) => client.lock('x').run(work))),
   'a reentrant lock.run': (client, loop) =>
     client.lock('x').run(() => loop((work) => client.lock('x').run(work, { reentrant: true }))),
   async '@Locked in @LeaderOnly'(client, loop, stage) {

@@ -1,5 +1,6 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
 import { firstAbort } from '../../../../src/util/abort.ts';
+import { leadOnce } from '../../../../harness/util/lead-once.ts';
 
 interface Caller {
   readonly leasehold: Leasehold;
@@ -34,7 +35,7 @@ export const PROGRAMS = {
       { atMost: '5s' },
     );
   },
-  election: ({ leasehold, work }) => leasehold.election('x').run(work),
+  election: ({ leasehold, work }) => leadOnce(leasehold.election('x'), work),
   priorities: ({ leasehold, isFirst }) =>
     leasehold.election('x', { priority: isFirst ? 1 : 2, preemptAfter: '1s' }).run(untilLost),
   job: ({ leasehold, work }) =>
@@ -70,7 +71,7 @@ export const PROGRAMS = {
   operator: ({ leasehold, work }) =>
     Promise.all([
       leasehold.lock('database').run(work),
-      leasehold.election('x', { leaderLabel: true }).run(work),
+      leadOnce(leasehold.election('x', { leaderLabel: true }), work),
     ]),
 } satisfies Record<string, (caller: Caller) => Promise<unknown>>;
 

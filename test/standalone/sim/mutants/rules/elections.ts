@@ -72,7 +72,7 @@ export const elections: Rules = {
     rule: 'only when the work of `run` has ended',
     without: 'A candidate leads while the caller of acquire() still works.',
     file: 'src/primitives/election/term.ts',
-    find: 'this.#scope.hasStarted && this.#clock.now()',
+    find: 'this.#isInCallback && this.#clock.now()',
     replace: 'this.#clock.now()',
     shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },

@@ -195,10 +195,7 @@ export const modes: Rules = {
     without: 'Work that does not stop keeps the lock from all others.',
     file: 'src/primitives/hold/held.ts',
     find: 'if (graceMs === 0) void this.#releaseEntry();',
-    replace: `
-      this.#work.lose(loss, this.#expiresAt);
-      void this.#work.scope.ended().then(() => this.release());
-    `,
+    replace: 'this.#endGrace();',
     shownBy: { test: 'test/standalone/locks/at-most.test.ts' },
   },
   'asked-to-release-goes-on': {
