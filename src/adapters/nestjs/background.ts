@@ -73,10 +73,10 @@ export class Background implements OnApplicationShutdown {
     this.#hasStarted = true;
     const declarations = new Declarations(this.#modules);
     const all = declarations.all();
-    const duplicates = [...declarations.duplicateLeaders()].join(', ');
-    if (duplicates !== '') {
+    const duplicates = [...declarations.duplicateLeaders()];
+    if (duplicates.length > 0) {
       throw invalid(
-        `several modules provide ${duplicates}, so the leader would run its @WhileLeading methods once for each instance: provide it in one module, and export it from there. If you intend several instances, give each its own token`,
+        `several modules provide ${duplicates.join(', ')}, so the leader would run its @WhileLeading methods once for each instance: provide it in one module, and export it from there. If you intend several instances, give each its own token`,
       );
     }
     this.#startAll(all);

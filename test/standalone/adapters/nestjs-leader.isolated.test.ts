@@ -367,6 +367,11 @@ describe('a @WhileLeading provider in several modules', () => {
     expect([signals, cluster.leader('e')]).toEqual([[], undefined]);
   });
 
+  it('fails the start if the class has no name, as that of a mixin', async () => {
+    const Anonymous = Object.defineProperty(leader().Consumer, 'name', { value: '' });
+    await expect(startModules([Anonymous, Anonymous])).rejects.toThrow('several modules provide');
+  });
+
   it('runs once if one module exports it', async () => {
     const { Consumer, signals } = leader();
     await startModules([Consumer, { provide: 'alias', useExisting: Consumer }]);
