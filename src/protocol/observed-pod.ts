@@ -92,17 +92,25 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
   const writtenAt = statusWrittenAt(metadata);
   const read = (inSpec: string, inStatus: string): ObservedContainer[] => {
     const statuses = list(status[inStatus]);
-    return list(spec[inSpec]).map((container) => {
+    const declared = list(spec[inSpec]);
+    // A container that was removed from the spec appears only in the status, and may still run.
+    const removed = statuses.filter((one) => !declared.some(({ name }) => name === one.name));
+    return [...declared, ...removed].map((container) => {
       const containerName = text(container.name);
       const own = statuses.filter((one) => text(one.name) === containerName);
-      const isInit = inSpec === 'initContainers' && container.restartPolicy !== 'Always';
       // If a container has more than one status, the statuses may contradict each other, so ignore all of them.
       const known = own.length === 1 ? own[0] : undefined;
+      const mayRun = !known || !hasEnded(objectAt(known, 'state'));
+      // Without its spec, an init container that still runs may be a native sidecar.
+      const endsFirst = removed.includes(container)
+        ? !mayRun
+        : container.restartPolicy !== 'Always';
+      const isInit = inSpec === 'initContainers' && endsFirst;
       return {
         name: containerName,
         isInit,
         ...(inSpec === 'ephemeralContainers' && { isEphemeral: true }),
-        mayRun: !known || !hasEnded(objectAt(known, 'state')),
+        mayRun,
         runsSince: known ? startOfRun(known) : 0,
         terminations: known ? terminationsOf(known, writtenAt) : [],
       };

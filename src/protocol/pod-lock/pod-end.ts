@@ -75,12 +75,14 @@ function allStatuses(status: Json): Json[] {
   ];
 }
 
-/** Whether each container has exited, or has never run. */
+/** Whether each container has exited, or has never run. One that was removed from the spec appears only in the status. */
 function haveAllExited(spec: Json, status: Json): boolean {
   const statuses = allStatuses(status);
-  return [...list(spec.initContainers), ...list(spec.containers), ...list(spec.ephemeralContainers)]
-    .map(({ name }) => statuses.find((one) => one.name === name))
-    .every((one) => one && (hasEnded(objectAt(one, 'state')) || hasNeverRun(one)));
+  const declared = [spec.initContainers, spec.containers, spec.ephemeralContainers].flatMap(list);
+  return (
+    declared.every(({ name }) => statuses.some((one) => one.name === name)) &&
+    statuses.every((one) => hasEnded(objectAt(one, 'state')) || hasNeverRun(one))
+  );
 }
 
 /**

@@ -71,6 +71,20 @@ describe("the proof that a session's process is dead", () => {
       expect(proof(pod({ spec: more }), lease)).toBeUndefined();
     }
   });
+
+  it('counts a container that was removed from the spec, and that only the status names', () => {
+    const lease = session('11:00:00.000000', '');
+    const main = { state: ended() };
+    const spec = { containers: [{ name: 'main' }] };
+    expect(proof(pod({ spec, statuses: { main, removed: alive } }), lease)).toBeUndefined();
+    expect(proof(pod({ spec, statuses: { main, removed: main } }), lease)).toBeDefined();
+    for (const field of ['initContainerStatuses', 'ephemeralContainerStatuses']) {
+      const status = { [field]: [{ name: 'removed', ...alive }] };
+      expect(proof(pod({ status }), lease), field).toBeUndefined();
+    }
+    const itself = pod({ spec: { containers: [{ name: 'other' }] }, statuses: { main } });
+    expect(proof(itself)).toMatchObject({ container: 'main' });
+  });
 });
 
 describe('a session is not considered dead because of', () => {
