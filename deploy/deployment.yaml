@@ -47,6 +47,8 @@ spec:
           args:
             - operator
             - --port=8080
+            - --pod-locks
+            - --job-locks
             - --stuck-after=20
           env:
             - name: NODE_OPTIONS

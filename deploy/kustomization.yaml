@@ -2,7 +2,7 @@
 # kubectl apply -k deploy
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: leasehold
+# The admission policies name the operator's ServiceAccount. For another namespace or name, render the chart instead.
 resources:
   - namespace.yaml
   - priorityclass.yaml
@@ -14,6 +14,15 @@ resources:
   - service.yaml
   - deployment.yaml
   - election.yaml
+  - job-lock-policy.yaml
+  - label-values-policy.yaml
+  - operator-job-policy.yaml
+  - operator-lease-policy.yaml
+  - operator-policy.yaml
+  - pod-lock-lease-policy.yaml
+  - pod-lock-policies.yaml
+  - pod-lock-warnings.yaml
+  - workload-labels-policy.yaml
 images:
   # Where your nodes can pull the image that the Dockerfile builds: set newName to that.
   - name: leasehold

@@ -59,7 +59,7 @@ export async function measure(): Promise<Figure[]> {
 }
 
 async function install({ kubeconfigPath }: Cluster): Promise<void> {
-  const values = 'operator.podLocks=true,guard.enabled=true';
+  const values = 'guard.enabled=true';
   await runHelm(['install', 'leasehold', chart, '-n', home, '--set', values], {
     KUBECONFIG: kubeconfigPath,
   });

@@ -29,7 +29,7 @@ type Kind = (typeof KINDS)[number];
 export async function measure(): Promise<Figure[]> {
   await using cluster = await startCluster();
   const install = ['install', 'leasehold', chart, '-n', 'leasehold', '--create-namespace'];
-  await runHelm([...install, '--set', 'operator.podLocks=true'], {
+  await runHelm(install, {
     KUBECONFIG: cluster.kubeconfigPath,
   });
   const { token } = await podOf(cluster, 'leasehold', 'operator-0', 'leasehold-operator');

@@ -48,7 +48,7 @@ export async function jobGaps(): Promise<Figure[]> {
   return onRealNode(async () => {
     const world = await World.create();
     try {
-      await installOperator(world, '--set', 'operator.podLocks=true');
+      await installOperator(world, '--set', 'operator.podLockPolicies.enabled=true');
       const figures: Figure[] = [];
       for (const variant of variants) figures.push(...(await gapsOf(world, variant)));
       return figures;

@@ -40,10 +40,10 @@ operator:
   leaderLabel: false
   # Enables Pod locks, with which a labelled Pod starts only when it holds its lock: `docs/guides/pod-locks.md`. Needs `patch`
   # on Pods.
-  podLocks: false
-  # Enables the Pod lock annotations for Jobs: `scope`, `max-wait` and `on-timeout`. Needs `podLocks`, `get` and `delete` on
-  # Jobs, and `patch` on their status.
-  jobLocks: false
+  podLocks: true
+  # Enables the Pod lock annotations for Jobs, if `podLocks` is true: `scope`, `max-wait` and `on-timeout`. Needs `get` and
+  # `delete` on Jobs, and `patch` on their status.
+  jobLocks: true
   podLockPolicies:
     # Installs the cluster-wide admission policies for Pod locks, if `podLocks` is true. Needs Kubernetes 1.30.
     enabled: true

@@ -1,5 +1,5 @@
 # Two CronJobs that never run at the same time. Manual runs (kubectl create job --from) also wait for their turn.
-# A backup waits as long as it must, but a vacuum is skipped. That needs the chart value operator.jobLocks.
+# A backup waits as long as it must, but a vacuum is skipped.
 #
 #   kubectl apply -f examples/pod-locks/cronjobs.yaml
 #   kubectl get pods -l leasehold.dev/lock=database --watch

@@ -35,7 +35,8 @@ export function ownValues({ surroundings, namespace }: World): string[] {
  * when both replicas are ready and one is the leader.
  */
 export async function installOperator(world: World, ...more: readonly string[]): Promise<void> {
-  const without = 'rbac.roles=false,operator.priorityClass.create=false,test=false';
+  const without =
+    'rbac.roles=false,operator.priorityClass.create=false,operator.podLockPolicies.enabled=false,test=false';
   const options = ['--set', without, ...more, '--wait', '--timeout', '150s'];
   await helm(world, 'install', 'leasehold', chart, ...ownValues(world), ...options);
   await leadingOperator(world);

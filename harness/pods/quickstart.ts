@@ -43,7 +43,7 @@ export async function deployExample(
       ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
       ...imageFlags(image),
       ...['--set-json', `operator.namespaces=${JSON.stringify(watched)}`],
-      ...['--set', 'operator.leaderLabel=true,operator.podLocks=true,operator.jobLocks=true'],
+      ...['--set', 'operator.leaderLabel=true'],
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
     ],

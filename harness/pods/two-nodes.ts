@@ -24,11 +24,11 @@ export async function startTwoNodes(
   );
   const world = await World.create({ ...environment, kubeconfig: cluster.kubeconfigPath });
   cleanup.defer(() => world.end());
-  // The cluster is not shared, so the chart can create its default ClusterRoles.
+  // The cluster is not shared, so the chart can create its default ClusterRoles and admission policies.
   await installOperator(
     world,
     '--set',
-    ['operator.podLocks=true', 'rbac.roles=true', ...values].join(),
+    ['operator.podLockPolicies.enabled=true', 'rbac.roles=true', ...values].join(),
   );
   const running = cleanup.move();
   return {

@@ -9,30 +9,25 @@ import { SIDECAR_PATCH, sidecarPatches } from './sidecar-patches.ts';
 const CHART = 'charts/leasehold';
 const GUARD = 'deploy/guard';
 const MARKED_GUARD = 'deploy/guard-1.36';
-const LIMIT_WRITES = 'deploy/limit-writes';
 const CACHE_POLICY = 'guard-cache/policy.yaml';
 const NAMESPACE = 'leasehold';
 const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
 /** Labels that would be wrong in manifests that Helm does not manage. */
 const HELM_LABELS = /^ +(helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 
-/** Helm arguments that render the chart. They omit the objects for `helm test` and `helm uninstall`. */
+/**
+ * Helm arguments that render the chart. They omit the objects for `helm test` and `helm uninstall`. The output also works
+ * on Kubernetes 1.30, which ignores `matchLabelKeys` in the affinity.
+ */
 const RENDER = [
-  ...['template', 'leasehold', '-n', NAMESPACE],
+  ...['template', 'leasehold', '-n', NAMESPACE, '--kube-version', '1.31.0'],
   ...['--set', 'test=false,rbac.keep=false'],
-];
-
-/** With the chart's defaults, the operator writes no Pods or Jobs, so this is the only policy that it needs. */
-const ONLY_LEASE_POLICY = [
-  ...['--set', 'operator.limitWrites=true', '--kube-version', '1.30.0'],
-  ...['--show-only', 'templates/operator-lease-policy.yaml'],
 ];
 
 /** Directories whose files are all generated. */
 export const GENERATED_DIRECTORIES = [
   'deploy',
   MARKED_GUARD,
-  LIMIT_WRITES,
   `${CHART}/files/guard`,
   `${CHART}/files/guard-1.36`,
   `${CHART}/files/guard-cache`,
@@ -79,10 +74,6 @@ export async function generatedFiles(
   for (const [name, text] of await deployFiles(rendered, appVersion)) {
     files.set(`deploy/${name}`, text);
   }
-  const policy = await helm([...RENDER, ...ONLY_LEASE_POLICY, CHART]);
-  for (const [name, text] of await limitWritesFiles(policy)) {
-    files.set(`${LIMIT_WRITES}/${name}`, text);
-  }
   for (const [path, text] of await sidecarPatches(await read(SIDECAR_PATCH))) files.set(path, text);
   return files;
 }
@@ -106,18 +97,6 @@ async function deployFiles(rendered: string, appVersion: string): Promise<Map<st
   return formatted(files);
 }
 
-/** Returns the files of `deploy/limit-writes` by name. */
-function limitWritesFiles(rendered: string): Promise<Map<string, string>> {
-  const files = byTemplate(rendered);
-  const text = `# kubectl apply -k ${LIMIT_WRITES}
-# The policy names the ServiceAccount leasehold-operator in the namespace ${NAMESPACE}. It has no effect on another one.
-apiVersion: kustomize.config.k8s.io/v1beta1
-kind: Kustomization
-resources: [${[...files.keys()].join()}]
-`;
-  return formatted(files.set('kustomization.yaml', text));
-}
-
 /** Splits Helm's output by the names of the templates. */
 function byTemplate(rendered: string): Map<string, string> {
   const files = new Map<string, string>();
@@ -133,7 +112,10 @@ function byTemplate(rendered: string): Map<string, string> {
 
 async function formatted(files: Map<string, string>): Promise<Map<string, string>> {
   for (const [name, text] of files) {
-    files.set(name, await format(HEADER + text, { parser: 'yaml', singleQuote: true }));
+    files.set(
+      name,
+      await format(HEADER + text, { parser: 'yaml', printWidth: 100, singleQuote: true }),
+    );
   }
   return files;
 }
@@ -152,7 +134,7 @@ function kustomization(resources: readonly string[], appVersion: string): string
   return `# kubectl apply -k deploy
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: ${NAMESPACE}
+# The admission policies name the operator's ServiceAccount. For another namespace or name, render the chart instead.
 resources:
 ${resources.map((name) => `  - ${name}`).join('\n')}
 images:

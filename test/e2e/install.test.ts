@@ -129,7 +129,7 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
   await expectStillHeld(holding);
 });
 
-test('an upgrade from the chart of the last release keeps every lock', async () => {
+test('an upgrade from the chart of the last release keeps every lock, and turns Pod locks on', async () => {
   const before = join(RELEASE_DIRECTORY, 'charts/leasehold');
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
   await helm(
@@ -141,11 +141,12 @@ test('an upgrade from the chart of the last release keeps every lock', async () 
   await runByTheChart('by-the-chart', { LOCK: 'a' });
   await world().runPod('by-itself', 'hold', { LOCK: 'b' });
   const kept = await world().logs.untilLogged('holds', 2);
-  await helm(
+  const notes = await helm(
     world(),
     ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],
     ...['--set', 'operator.podLabels.upgraded=yes'],
   );
+  expect(notes).toMatch(/limitWrites is on.*Pod locks are on/s);
   await eventually('a leader of the new Pods', async () => {
     const leader = (await world().lease('leasehold-operator'))?.spec?.holderIdentity ?? '';
     return (await world().podsOf('upgraded=yes')).find((name) => leader.startsWith(name));

@@ -35,7 +35,7 @@ let home: World;
 
 beforeAll(async () => {
   home = await World.create();
-  await installPodLocks(home, '--set', 'operator.jobLocks=true,guard.enabled=true');
+  await installPodLocks(home, '--set', 'guard.enabled=true');
 });
 
 afterAll(async () => {

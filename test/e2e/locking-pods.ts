@@ -36,7 +36,7 @@ interface KubernetesEvent {
 
 /** Installs the chart for all namespaces, as in the manual. The shared ClusterRoles and PriorityClass are left out. */
 export async function installPodLocks(world: World, ...flags: readonly string[]): Promise<void> {
-  const values = 'operator.podLocks=true,rbac.roles=false,operator.priorityClass.create=false';
+  const values = 'rbac.roles=false,operator.priorityClass.create=false';
   const options = ['--set', values, ...flags, '--wait', '--timeout', '150s'];
   await helm(
     world,

@@ -103,6 +103,14 @@ export const BREAKS: readonly Break[] = [
   // Commands under a lock
 
   // The chart
+  {
+    step: 'Pod locks and Job locks are on by default.',
+    chart: [/^values\.operator\.(pod|job)Locks has the default true$/],
+  },
+  { step: 'The default chart needs Kubernetes 1.30 and cluster-wide rights.' },
+  { step: 'A labelled Pod needs its scheduling gate in all namespaces.' },
+  { step: 'Misplaced and mistyped labels are rejected.' },
+  { step: '`deploy/limit-writes` is part of `deploy`.' },
 
   // Diagnosis
 ];

@@ -170,7 +170,7 @@ spec:
 {{- if .Values.operator.podLocks }}
 {{- $args = append $args "--pod-locks" }}
 {{- end }}
-{{- if .Values.operator.jobLocks }}
+{{- if and .Values.operator.podLocks .Values.operator.jobLocks }}
 {{- $args = append $args "--job-locks" }}
 {{- end }}
 {{- range .Values.operator.holderPatterns }}

@@ -1,6 +1,6 @@
 {{/* Whether the operator handles the annotations for Jobs. */}}
 {{- define "leasehold.jobLocks" -}}
-{{- if or .Values.operator.jobLocks (has "--job-locks" (.Values.operator.extraArgs | default list)) }}yes{{ end -}}
+{{- include "leasehold.operatorHasFlag" (list . "--job-locks") -}}
 {{- end -}}
 
 {{/*

@@ -11,17 +11,28 @@
 {{- end -}}
 
 {{/*
+A regular expression for the label in lower case, with typos. Another top-level domain may belong to somebody else, so
+it is left to the warnings.
+*/}}
+{{- define "leasehold.lockKey" -}}
+^{{ include "leasehold.withTypo" "leasehold" }}((([._-]dev)?/([a-z]+[._-])*|[._-]dev[._-]){{ include "leasehold.withTypo" "lock" }}|[._-]lock)$
+{{- end -}}
+
+{{/*
 The start of the `spec` of a policy that checks manifests, up to its first variables. It matches all workloads, so an error
 in such a policy must not reject a request.
 */}}
 {{- define "leasehold.manifestPolicy" -}}
 failurePolicy: Ignore
 matchConstraints:
+  matchPolicy: Equivalent
+  namespaceSelector: {}
+  objectSelector: {}
   resourceRules:
-    - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
-    - { apiGroups: [''], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [replicationcontrollers] }
-    - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets] }
-    - { apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs] }
+    - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods], scope: '*' }
+    - { apiGroups: [''], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [replicationcontrollers], scope: '*' }
+    - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets], scope: '*' }
+    - { apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs], scope: '*' }
 matchConditions:
   # The owner has been checked. This also spares most Pods the evaluation.
   - name: has-no-built-in-owner
@@ -35,6 +46,9 @@ variables:
     expression: >-
       variables.kind == 'Pod' ? dyn(object) :
       variables.kind == 'CronJob' ? dyn(object).spec.jobTemplate.spec.template : dyn(object).spec.template
+  - name: path
+    expression: >-
+      variables.kind == 'Pod' ? '' : variables.kind == 'CronJob' ? 'spec.jobTemplate.spec.template.' : 'spec.template.'
   - name: labels
     expression: variables.template.?metadata.?labels.orValue({})
   - name: hasLabel

@@ -14,6 +14,22 @@
 {{- if and $mutating (include "leasehold.podLockPolicies" .) }}yes{{ end -}}
 {{- end -}}
 
+{{/*
+JSON with the cluster's list of validating bindings. `{}` with `helm template` and Argo CD. A forbidden lookup fails the
+command, and Helm's error shows only the names of templates. So the name of the next template is the remedy.
+*/}}
+{{- define "leasehold.installedBindings" -}}
+{{- include "Pod locks need cluster-wide rights: without them, set operator.podLockPolicies.enabled=false,operator.jobLocks=false" . -}}
+{{- end -}}
+
+{{- define "Pod locks need cluster-wide rights: without them, set operator.podLockPolicies.enabled=false,operator.jobLocks=false" -}}
+{{- $bindings := dict -}}
+{{- if semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version -}}
+{{- $bindings = lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicyBinding" "" "" -}}
+{{- end -}}
+{{- toJson $bindings -}}
+{{- end -}}
+
 {{/* `leasehold.boundPolicy` for the watched namespaces. */}}
 {{- define "leasehold.podPolicy" -}}
 {{- include "leasehold.boundPolicy" (append . (first .).Values.operator.namespaces) -}}
@@ -21,11 +37,11 @@
 
 {{/*
 The binding of an admission policy, and then the policy up to its `spec`. It takes a list of the root, a purpose, the suffix
-of the name, and the namespaces, which are empty for all. The purpose is "Mutating", "Validating", "Warning", or "Unwatched",
-which warns in the other namespaces.
+of the name, and the namespaces, which are empty for all. The purpose is "Mutating", "Validating" or "Warning". For the other
+namespaces, it is "Elsewhere", which validates, or "Unwatched", which warns.
 
-A mutating policy and its binding must state all defaults of `matchConstraints` and `matchResources`. Otherwise Argo CD
-reports them as OutOfSync with server-side apply.
+A policy and its binding must state all defaults of `matchConstraints` and `matchResources`, which are atomic. Otherwise a
+server-side apply conflicts with a client-side one, and Argo CD reports a mutating policy as OutOfSync.
 */}}
 {{- define "leasehold.boundPolicy" -}}
 {{- $root := first . -}}
@@ -42,7 +58,7 @@ metadata:
 spec:
   policyName: {{ $name | quote }}
   {{- if eq $type "Validating" }}
-  validationActions: [{{ ternary "Deny" "Warn" (eq $purpose "Validating") }}]
+  validationActions: [{{ ternary "Deny" "Warn" (has $purpose (list "Validating" "Elsewhere")) }}]
   {{- end }}
   {{- with last . }}
   matchResources:
@@ -51,7 +67,7 @@ spec:
     namespaceSelector:
       matchExpressions:
         - key: kubernetes.io/metadata.name
-          operator: {{ ternary "NotIn" "In" (eq $purpose "Unwatched") }}
+          operator: {{ ternary "NotIn" "In" (has $purpose (list "Elsewhere" "Unwatched")) }}
           values: {{ toJson . }}
         {{- if eq $purpose "Unwatched" }}
         - { key: leasehold.dev/watched, operator: NotIn, values: ['true'] }
@@ -89,4 +105,26 @@ A mutating webhook or policy has probably added this change: give it the matchCo
 {{/* CEL for a message that the path of the Pod's spec completes. */}}
 {{- define "leasehold.nodeNameMessage" -}}
 "a Pod with nodeName cannot wait for a lock: remove it, and set 'nodeSelector: { kubernetes.io/hostname: " + strings.quote(variables.spec.nodeName) + " }' in "
+{{- end -}}
+
+{{/* The validations that a new Pod with the label must pass in any namespace. They need the variable `spec`. */}}
+{{- define "leasehold.gateValidations" -}}
+- expression: request.operation != 'CREATE' || object.spec.?nodeName.orValue('') == ''
+  messageExpression: >-
+    {{ include "leasehold.nodeNameMessage" . }} + 'spec'
+- expression: >-
+    request.operation != 'CREATE' || object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
+  message: >-
+    the Pod has the label leasehold.dev/lock but no scheduling gate, so it would run without the lock:
+    add "schedulingGates: [{ name: leasehold.dev/lock }]" to the Pod's spec
+{{- end -}}
+
+{{/* The validation that an update of a Pod with the label must pass in any namespace. */}}
+{{- define "leasehold.lateLabelValidation" -}}
+- expression: >-
+    request.operation != 'UPDATE' || 'leasehold.dev/lock' in oldObject.metadata.?labels.orValue({}) ||
+    object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
+  message: >-
+    the label leasehold.dev/lock cannot be added to an existing Pod, which would run without the lock:
+    add the label to the Pod template, and replace the Pod
 {{- end -}}

@@ -1,12 +1,9 @@
 {{- /* Renders nothing. What would fail in the middle of an install or upgrade fails here, before anything has changed. */}}
 {{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
-{{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
+{{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or set operator.podLocks=false. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
 {{- end }}
 {{- if and (include "leasehold.limitsWrites" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "operator.limitWrites needs Kubernetes 1.30 or later, but this is %s: leave it off, and limit the operator with operator.namespaces. With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
-{{- end }}
-{{- if and .Values.operator.enabled .Values.operator.jobLocks (not .Values.operator.podLocks) }}
-{{- fail "operator.jobLocks needs Pod locks: set operator.podLocks=true, or operator.jobLocks=false" }}
 {{- end }}
 {{- if and (include "leasehold.injectsSidecar" .) (semverCompare "<1.36-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "sidecar.injection.enabled needs Kubernetes 1.36 or later, but this is %s: leave it off, and add the sidecar with the Helm template or Kustomize (docs/guides/sidecar.md). With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
@@ -54,5 +51,15 @@ To stop using them, remove the annotations leasehold.dev/scope, max-wait and on-
 To upgrade anyway, first run: kubectl delete deployment %s -n %s`
   (first .) (len .) $removal.deployment (include "leasehold.namespace" $)) }}
 {{- end }}
+{{- end }}
+{{- end }}
+{{- if and .Release.IsUpgrade (include "leasehold.podLockPolicies" .) }}
+{{- with include "leasehold.ungatedWorkloads" . | fromJsonArray }}
+{{- fail (printf `this upgrade would reject the next Pods of these workloads, which have the label leasehold.dev/lock but no scheduling gate (%d in all):
+  %s
+Add "schedulingGates: [{ name: leasehold.dev/lock }]" to the spec of their Pod templates, or remove the label. Let a Job finish, or delete it. Then upgrade again.
+A gated Pod starts only if an operator with Pod locks watches its namespace. To turn these on before you add the gates, add: --set operator.podLockPolicies.enabled=false
+After you have added the gates, upgrade with: --set operator.podLockPolicies.enabled=true`
+  (len .) (slice . 0 (min 20 (len .)) | join "\n  ")) }}
 {{- end }}
 {{- end }}

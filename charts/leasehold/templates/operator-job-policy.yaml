@@ -4,9 +4,12 @@
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
-      - { apiGroups: [batch], apiVersions: [v1], operations: [UPDATE], resources: [jobs/status] }
-      - { apiGroups: [batch], apiVersions: [v1], operations: [DELETE], resources: [jobs] }
+      - { apiGroups: [batch], apiVersions: [v1], operations: [UPDATE], resources: [jobs/status], scope: '*' }
+      - { apiGroups: [batch], apiVersions: [v1], operations: [DELETE], resources: [jobs], scope: '*' }
   matchConditions:
     - name: is-operator
       expression: >-

@@ -8,7 +8,6 @@ spec:
   # The heartbeats of nodes pass through this policy, and must not depend on it. An error therefore admits a write, so
   # no expression may fail, or loop over anything that the operator can enlarge.
   failurePolicy: Ignore
-  {{- /* This field is atomic. Unless it states all defaults, a server-side apply conflicts with a client-side one. */}}
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector: {}

@@ -21,8 +21,11 @@
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods] }
+      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods], scope: '*' }
   matchConditions:
     - name: is-operator
       expression: >-

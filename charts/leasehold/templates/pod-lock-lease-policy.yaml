@@ -5,10 +5,12 @@ spec:
   # Programs delete their Leases all the time, and must not depend on this policy.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions: [{ key: leasehold.dev/role, operator: In, values: [lock, session] }]
     resourceRules:
-      - { apiGroups: [coordination.k8s.io], apiVersions: [v1], operations: [DELETE], resources: [leases] }
+      - { apiGroups: [coordination.k8s.io], apiVersions: [v1], operations: [DELETE], resources: [leases], scope: '*' }
   matchConditions:
     # All versions of leasehold delete by compare-and-swap. Helm and kubectl do not.
     - name: is-unconditional

@@ -64,10 +64,12 @@ spec:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions: [{ key: leasehold.dev/lock, operator: DoesNotExist }]
     resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
+      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods], scope: '*' }
   validations:
     - expression: >-
         !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
@@ -79,10 +81,12 @@ spec:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions: [{ key: leasehold.dev/lock, operator: Exists }]
     resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
+      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods], scope: '*' }
   variables:
     - name: annotations
       expression: object.metadata.?annotations.orValue({})
@@ -93,14 +97,7 @@ spec:
     - name: account
       expression: object.spec.?serviceAccountName.orValue('default')
   validations:
-    - expression: object.spec.?nodeName.orValue('') == ''
-      messageExpression: >-
-        {{ include "leasehold.nodeNameMessage" . }} + 'spec'
-    - expression: >-
-        object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
-      message: >-
-        the Pod has the label leasehold.dev/lock but no scheduling gate, so it would run without the lock:
-        add "schedulingGates: [{ name: leasehold.dev/lock }]" to the Pod's spec
+    {{- include "leasehold.gateValidations" . | nindent 4 }}
     - expression: object.metadata.?labels[?'leasehold.dev/lock'].orValue('absent') != ''
       message: >-
         the label leasehold.dev/lock is empty: set it to a lock's name
@@ -130,17 +127,14 @@ spec:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions: [{ key: leasehold.dev/lock, operator: Exists }]
     resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods] }
+      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods], scope: '*' }
   validations:
-    - expression: >-
-        'leasehold.dev/lock' in oldObject.metadata.?labels.orValue({}) ||
-        object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
-      message: >-
-        the label leasehold.dev/lock cannot be added to an existing Pod, which would run without the lock:
-        add the label to the Pod template, and replace the Pod
+    {{- include "leasehold.lateLabelValidation" . | nindent 4 }}
     # The operator may have queued the Pod already. The Pod would then hold or block a lock that it no longer names.
     - expression: >-
         !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock') || (
@@ -162,4 +156,24 @@ spec:
         'only the operator of leasehold removes the scheduling gate leasehold.dev/lock, when the Pod holds its lock. ' +
         'To run the Pod without the lock, remove its label too: kubectl patch pod ' + request.name + ' -n ' + request.namespace + " -p '" +
         '{"metadata":{"labels":{"leasehold.dev/lock":null}},"spec":{"schedulingGates":[{"name":"leasehold.dev/lock","$patch":"delete"}]}}' + "'"
+{{- if .Values.operator.namespaces }}
+---
+# Requires the gate in all other namespaces too. A release that watches them adds or requires the same gate.
+{{ include "leasehold.podPolicy" (list . "Elsewhere" "-pod-lock-elsewhere") }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchExpressions: [{ key: leasehold.dev/lock, operator: Exists }]
+    resourceRules:
+      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods], scope: '*' }
+  variables:
+    - name: spec
+      expression: dyn(object.spec)
+  validations:
+    {{- include "leasehold.gateValidations" . | nindent 4 }}
+    {{- include "leasehold.lateLabelValidation" . | nindent 4 }}
+{{- end }}
 {{- end }}

@@ -8,9 +8,6 @@ spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
     {{- include "leasehold.requestVariables" . | nindent 4 }}
     {{- include "leasehold.jobVariables" . | nindent 4 }}
-    - name: path
-      expression: >-
-        variables.kind == 'Pod' ? '' : variables.kind == 'CronJob' ? 'spec.jobTemplate.spec.template.' : 'spec.template.'
     - name: gates
       expression: variables.spec.?schedulingGates.orValue([]).map(gate, string(gate.name))
     - name: misspeltGates
@@ -37,9 +34,11 @@ spec:
         one.key.lowerAscii().matches('[/._-]{{ include "leasehold.withTypo" . }}$') ? 'leasehold.dev/{{ . }}' :
         {{- end }}
         ''})
+    # Another policy rejects a new object whose Pods would run without the lock.
     - name: keyMessages
       expression: >-
         variables.candidates.map(one, one.intended != '' &&
+        (request.operation == 'UPDATE' || variables.hasLabel || !one.key.lowerAscii().matches('{{ include "leasehold.lockKey" . }}')) &&
         (one.intended == 'leasehold.dev/lock' ? variables.labels : variables.annotations)[?one.intended].optMap(value, value != one.value).orValue(true),
         one.key + ' in ' + one.path + " has no effect: remove it, and set '" + one.intended + ': ' + strings.quote(one.value) + "' in " +
         variables.path + (one.intended == 'leasehold.dev/lock' ? 'metadata.labels' : 'metadata.annotations')) +
@@ -150,7 +149,7 @@ spec:
     - expression: '!variables.hasLabel'
       messageExpression: >-
         'the Helm release {{ $.Release.Namespace }}/{{ $.Release.Name }} does not watch namespace ' + request.namespace +
-        ", so Pods there run without their lock, or stay gated: upgrade it with --reuse-values --set 'operator.namespaces={ {{- join "," . }}," +
+        ", so Pods with a lock cannot start there: upgrade it with --reuse-values --set 'operator.namespaces={ {{- join "," . }}," +
         request.namespace + "}'; if another release watches it: kubectl label namespace " + request.namespace + ' leasehold.dev/watched=true'
 {{- end }}
 {{- end }}

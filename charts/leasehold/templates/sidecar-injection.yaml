@@ -69,10 +69,12 @@ spec:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchLabels: { leasehold.dev/sidecar: 'true' }
     resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
+      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods], scope: '*' }
   matchConditions:
     - name: injected-by-this-release
       expression: >-
@@ -134,7 +136,7 @@ spec:
     - expression: variables.label in ['true', 'false'] || size(variables.lookalikes) == 0 || variables.hasSidecar
       messageExpression: >-
         string(variables.lookalikes[0]) + " adds no sidecar here: set 'leasehold.dev/sidecar: \"true\"' in " +
-        (variables.kind == 'Pod' ? '' : variables.kind == 'CronJob' ? 'spec.jobTemplate.spec.template.' : 'spec.template.') + 'metadata.labels'
+        variables.path + 'metadata.labels'
     - expression: '!variables.willInject || variables.hasValidPorts'
       message: >-
         {{ include "leasehold.sidecarPortsMessage" . }}

@@ -1,5 +1,4 @@
 # A database migration that runs as a Helm hook. The application pauses its work while the migration runs.
-# It needs the value operator.jobLocks of leasehold's chart.
 #
 #   helm install shop examples/pod-locks/migration-hook --set image=registry.example.com/leasehold:0.12.0
 #   helm upgrade shop examples/pod-locks/migration-hook --reuse-values

@@ -156,13 +156,12 @@ function operatorCause({ data = {}, message, remedy }: Finding): { why: string; 
   if (data.cause !== undefined && remedy !== undefined) return { why: message, remedy };
   const namespace = typeof data.namespace === 'string' ? data.namespace : USUAL_NAMESPACE;
   const chart = ['leasehold', 'charts/leasehold', '-n', namespace];
-  const enabled = ['--set', 'operator.podLocks=true'];
   const orNothing = (command: string | undefined): string => (command ? `: ${command}` : '');
   if (data.installed === false) {
-    const install = helmCmd`helm install ${chart} --create-namespace ${enabled} --set image.repository=...`;
+    const install = helmCmd`helm install ${chart} --create-namespace --set image.repository=...`;
     return {
       why: 'no operator is installed',
-      remedy: `install the chart with operator.podLocks${orNothing(install)}`,
+      remedy: `install the chart${orNothing(install)}`,
     };
   }
   if (data.running === false) {
@@ -171,7 +170,7 @@ function operatorCause({ data = {}, message, remedy }: Finding): { why: string; 
       remedy: `see why: ${cmd`kubectl get pods -n ${namespace} -l app.kubernetes.io/component=operator`}`,
     };
   }
-  const upgrade = helmCmd`helm upgrade ${chart} --reuse-values ${enabled}`;
+  const upgrade = helmCmd`helm upgrade ${chart} --reuse-values --set operator.podLocks=true`;
   return {
     why: data.running
       ? `the cause is unknown (the operator in namespace ${namespace} is running)`

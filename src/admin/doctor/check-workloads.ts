@@ -31,7 +31,8 @@ interface WorkloadList {
 }
 
 /**
- * Finds the mistakes that the chart's admission policies warn about, because tools such as Argo CD hide those warnings.
+ * Finds the mistakes that the chart's admission policies reject or warn about. A workload may be older than the policies,
+ * and tools such as Argo CD hide warnings.
  *
  * @param namespace - all namespaces if undefined
  */

@@ -4,6 +4,7 @@ import { isLeaseholdError } from '../../util/errors.ts';
 import { checkElections } from './check-elections.ts';
 import { checkGuardCache } from './check-guard-cache.ts';
 import { jobLockFinding } from './check-job-locks.ts';
+import { checkLabels } from './check-labels.ts';
 import { checkTtl, checkWrites } from './check-latency.ts';
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
@@ -74,6 +75,7 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
   ]),
   { run: skippedRuns },
   { run: ({ cluster, scope }) => checkWorkloads(cluster.transport, scope) },
+  { run: ({ cluster, scope }) => checkLabels(cluster.transport, scope) },
   { run: async ({ reads }) => (await reads()).finding },
   { run: ({ cluster, flags, ttl }) => flags.write && checkWrites(cluster, ttl) },
   { run: async ({ ttl, reads }) => checkTtl(ttl, (await reads()).latency) },

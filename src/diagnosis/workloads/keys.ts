@@ -4,6 +4,7 @@ import { text } from '../../util/lenient-json.ts';
 import { objectAtPath, setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
 const PREFIX = 'leasehold.dev/';
+const SIDECAR_LABEL = `${PREFIX}sidecar`;
 const OPTIONS = [
   'permits',
   'mode',
@@ -78,6 +79,14 @@ function* candidateProblems(
   workload: Workload,
   { path, key, value, intended }: Candidate,
 ): Generator<WorkloadProblem> {
+  if (key === SIDECAR_LABEL && path.endsWith('.labels') && value !== 'true' && value !== 'false') {
+    yield {
+      kind: 'unknown-value',
+      severity: 'warning',
+      cause: `the label ${key} in ${path} has the unknown value ${JSON.stringify(value)}`,
+      remedy: [{ text: 'use "true" or "false"' }],
+    };
+  }
   if (intended === undefined) {
     if (!key.startsWith(PREFIX) || OTHER_KEYS.includes(key)) return;
     const known = `the label ${LOCK_LABEL} with the annotations ${OPTIONS.join(', ')}`;

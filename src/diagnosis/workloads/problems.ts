@@ -1,4 +1,4 @@
-/** Finds mistakes in the manifests of Pod locks. The chart's pod-lock-warnings.yaml has the same rules and words. */
+/** Finds mistakes in the manifests of Pod locks. The chart's policies for manifests have the same rules and words. */
 import { LOCK_GATE, parseRequest, type InvalidRequest } from '../../protocol/pod-lock/request.ts';
 import { list, objectAt, type Json } from '../../util/lenient-json.ts';
 import type { Admission } from './admission.ts';
@@ -66,7 +66,7 @@ function unwatched({ namespace }: Workload): WorkloadProblem {
     kind: 'unwatched-namespace',
     // A release without admission policies may watch it.
     severity: 'warning',
-    cause: `no Helm release with admission policies watches namespace ${namespace}, so Pods there may run without their lock, or stay gated`,
+    cause: `no Helm release with admission policies watches namespace ${namespace}, so Pods with a lock may be rejected there, or stay gated`,
     remedy: [{ text: `add ${namespace} to the chart value operator.namespaces` }],
   };
 }

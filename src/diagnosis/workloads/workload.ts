@@ -34,6 +34,7 @@ export interface Workload {
 export type WorkloadProblem = Problem<
   | 'ineffective-key'
   | 'unknown-key'
+  | 'unknown-value'
   | 'misspelt-gate'
   | 'missing-label'
   | 'missing-gate'

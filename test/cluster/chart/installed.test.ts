@@ -3,6 +3,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
 import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
+import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { useTools } from './fixture.ts';
 import { chart, render } from '../../../harness/helm/helm.ts';
 import { ChartCluster, leasehold } from './installed.ts';
@@ -363,7 +364,7 @@ test('the chart can be installed for a missing namespace if it creates no object
   expect(await site.helm(...install, '--set', values)).toContain('--namespace=later');
 });
 
-test('a namespace admin can install the operator with Pod locks for that namespace', async () => {
+test('a namespace admin can install the operator for that namespace by the recipe, and the defaults fail before any change', async () => {
   await site.cluster.createNamespace('own');
   // The ClusterRole `admin` has no rules here, because the test cluster has no aggregation controller. Bind the
   // ClusterRoles that `admin` would aggregate instead.
@@ -371,9 +372,17 @@ test('a namespace admin can install the operator with Pod locks for that namespa
     await bind('owner', 'own', `system:aggregate-to-${part}`);
   }
   const release = ['leasehold', '-n', 'own', '--kube-as-user=owner'];
-  const own = 'operator.namespaces={own},rbac.roles=false,operator.priorityClass.create=false';
-  const podLocks = 'operator.podLocks=true,operator.podLockPolicies.enabled=false';
-  await site.helm('install', ...release.toSpliced(1, 0, chart), '--set', `${own},${podLocks}`);
+  const install = (...options: readonly string[]) =>
+    site.helm('install', ...release.toSpliced(1, 0, chart), ...options);
+  await expect(install('--set', 'rbac.roles=false')).rejects.toThrow('need cluster-wide rights');
+  expect(await site.kubectl('get', 'secrets,roles,deployments', '-n', 'own')).toBe('');
+
+  const recipe = codeBlockWith(`${chart}/README.md`, 'rbac.roles=false').replace(
+    '{billing}',
+    '{own}',
+  );
+  const flags = recipe.replaceAll("'", '').match(/--set \S+/g) ?? [];
+  expect(await install(...flags.flatMap((flag) => flag.split(' ')))).toContain('Pod locks are on');
   expect(await site.list(RELEASE)).toContain('Deployment own/leasehold-operator');
   await site.helm('uninstall', ...release);
   expect(await site.list(RELEASE)).toEqual([]);

@@ -20,7 +20,7 @@ test('the notes warn only about an upgrade that turns Pod locks off, and their r
   await using site = await ChartCluster.open();
   await site.cluster.createNamespace('billing');
   const on = readmeArguments();
-  const off = [...on, '--set', 'operator.podLocks=false,operator.jobLocks=false'];
+  const off = [...on, '--set', 'operator.podLocks=false'];
 
   for (const verb of ['install', 'upgrade']) {
     const notes = await site.helm(verb, ...on);
@@ -38,22 +38,26 @@ test('the notes warn only about an upgrade that turns Pod locks off, and their r
   expect(await site.kubectl('get', 'deployments', '-A', '-o', 'yaml')).toContain('--pod-locks');
 });
 
-test('the notes of a bare install report the unpublished image and that Pod locks are off, and their values fix both', async () => {
+test('the notes of a bare install report the unpublished image, and their values fix that', async () => {
   await using site = await ChartCluster.open();
   const notes = await site.helm('install', 'leasehold', chart);
-  expect(notes).toMatch(/NOT PUBLISHED.*Pod locks are off/s);
+  expect(notes).toMatch(/NOT PUBLISHED.*limitWrites is on.*Pod locks are on.*Job locks are on/s);
 
   const [flags = ''] = /--reuse-values .*/.exec(notes) ?? [];
-  const [, podLocks = ''] = /To turn them on, set (.*)\./.exec(notes) ?? [];
   const image = flags.replace('<registry>', 'registry.example.com').split(' ');
-  const fixed = await site.helm('upgrade', 'leasehold', chart, ...image, '--set', podLocks);
-  expect(fixed).toMatch(/Image: registry.example.com\/leasehold:.*Pod locks are on/s);
-  expect(fixed).not.toMatch(/NOT PUBLISHED|Pod locks are off/);
+  const fixed = await site.helm('upgrade', 'leasehold', chart, ...image);
+  expect(fixed).toContain('Image: registry.example.com/leasehold:');
+  expect(fixed).not.toContain('NOT PUBLISHED');
 });
 
 test("the notes report that the operator's writes are not limited, and their value limits them", async () => {
   await using site = await ChartCluster.open();
-  const notes = await site.helm('install', 'leasehold', chart, '--set=operator.leaderLabel=true');
+  const notes = await site.helm(
+    'install',
+    'leasehold',
+    chart,
+    '--set=operator.podLockPolicies.enabled=false',
+  );
   expect(notes).toMatch(/limitWrites is off.*any Lease.*any field of a watched Pod/s);
 
   const [, value = ''] = /To limit it .*, set (.*)\./.exec(notes) ?? [];

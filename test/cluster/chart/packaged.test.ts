@@ -38,5 +38,5 @@ test.each([
 test('the plain manifests run the released image, and have no labels of Helm', async () => {
   const manifests = await readFile(join(directory, `leasehold-${VERSION}.yaml`), 'utf8');
   expect(imagesIn(manifests)).toEqual([released]);
-  expect(manifests).not.toContain('helm.sh/');
+  expect(manifests).not.toMatch(/helm\.sh\/[\w-]+:/);
 });

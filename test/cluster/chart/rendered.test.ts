@@ -134,7 +134,7 @@ describe('the rendered chart', () => {
   test('omits roles and bindings with rbac.create=false', async () => {
     const manifests = await render('--set', 'rbac.create=false');
     const kinds = manifests.map(({ kind }) => kind);
-    expect(kinds.filter((kind) => /Role|Binding/.test(kind))).toEqual([]);
+    expect(kinds.filter((kind) => kind.includes('Role'))).toEqual([]);
     expect(kinds).toContain('ServiceAccount');
     // The test Pod is omitted too, because it would have no permissions.
     expect(kinds).not.toContain('Pod');
@@ -150,7 +150,7 @@ describe('the rendered chart', () => {
     const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
     const more = [
       ...['--set', 'metrics.serviceMonitor.namespace=monitoring'],
-      ...['--set', 'operator.podLocks=true,operator.podLockPolicies.mutating=true'],
+      ...['--set', 'operator.podLockPolicies.mutating=true'],
     ];
     const [one = [], two = []] = await Promise.all(
       ['one', 'two'].map((namespace) => render('-n', namespace, ...values, ...more)),
@@ -182,7 +182,7 @@ describe('the rendered chart', () => {
     const manifests = await render(
       '--set',
       'operator.namespaces={billing},rbac.roles=false,operator.priorityClass.create=false',
-      ...['--set', 'operator.podLocks=true,operator.podLockPolicies.enabled=false'],
+      ...['--set', 'operator.podLockPolicies.enabled=false'],
     );
     const unplaced = manifests.filter(({ metadata }) => metadata.namespace === undefined);
     expect(unplaced).toEqual([]);
@@ -190,9 +190,7 @@ describe('the rendered chart', () => {
 
   test('has only ClusterRoles if the operator is disabled', async () => {
     const kinds = new Set(
-      (await render('--set', 'test=false,operator.enabled=false,operator.podLocks=true')).map(
-        ({ kind }) => kind,
-      ),
+      (await render('--set', 'test=false,operator.enabled=false')).map(({ kind }) => kind),
     );
     expect([...kinds]).toEqual(['ClusterRole']);
   });
@@ -294,7 +292,10 @@ describe('the guard policies in the chart', () => {
   });
 
   test('are disabled by default', async () => {
-    expect((await render()).map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
+    const names = async (...options: readonly string[]) =>
+      (await render(...options)).map(({ metadata }) => metadata.name);
+    expect(await names()).not.toContain('leasehold-guard');
+    expect(await names('--set', 'guard.enabled=true')).toContain('leasehold-guard');
   });
 });
 

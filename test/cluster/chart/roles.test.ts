@@ -13,6 +13,7 @@ import { find } from '../../../harness/helm/manifests.ts';
  * aggregated.
  */
 const OPTIONAL = ['coordination.k8s.io leases settle', ' events patch'];
+const DEFAULTS = { podLocks: true, jobLocks: true };
 
 useTools();
 
@@ -20,12 +21,13 @@ describe('the roles of the operator', () => {
   test.each([
     ['by default', {}],
     ['with leaderLabel', { leaderLabel: true }],
-    ['with podLocks', { podLocks: true }],
+    ['without jobLocks', { jobLocks: false }],
+    ['without podLocks', { podLocks: false, jobLocks: false }],
   ])(
     'grant exactly the permissions that the operator checks at startup, plus the optional permissions (%s)',
     async (_, features) => {
       const manifests = await renderFile(JSON.stringify({ operator: features }));
-      const checked = await permissionsChecked(undefined, features);
+      const checked = await permissionsChecked(undefined, { ...DEFAULTS, ...features });
       const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
       expect(permissionsOf(rules)).toEqual([...checked(''), ...OPTIONAL].sort());
       const own = find(manifests, 'Role', 'leasehold-operator-election');
@@ -40,13 +42,13 @@ describe('the roles of the operator', () => {
       ({ kind, metadata }) => kind === 'Role' && metadata.name === 'leasehold-operator',
     );
     expect(roles.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop']);
-    const checked = await permissionsChecked(['billing', 'shop']);
+    const checked = await permissionsChecked(['billing', 'shop'], DEFAULTS);
     for (const { metadata, rules } of roles) {
       const here = checked(metadata.namespace ?? '');
       expect(permissionsOf(rules)).toEqual([...here, ...OPTIONAL].sort());
     }
     const bindings = manifests.filter(({ kind }) => kind === 'ClusterRoleBinding');
-    expect(bindings).toEqual([]);
+    expect(bindings.map(({ metadata }) => metadata.name)).toEqual(['leasehold-operator-reviews']);
   });
 
   test.each([
@@ -55,8 +57,8 @@ describe('the roles of the operator', () => {
     ['operator.namespaces={billing}', false],
     ['operator.namespaces={billing,shop},rbac.roles=false', false],
     ['operator.podLocks=false', false],
-  ])('given Pod locks and %s, permit SubjectAccessReviews: %s', async (values, isPermitted) => {
-    const manifests = await render('--set', `operator.podLocks=true,${values}`);
+  ])('given %s, permit SubjectAccessReviews: %s', async (values, isPermitted) => {
+    const manifests = await render('--set', values);
     const permissions = manifests.flatMap(({ rules }) => permissionsOf(rules));
     expect(permissions.includes('authorization.k8s.io subjectaccessreviews create')).toBe(
       isPermitted,
@@ -65,7 +67,7 @@ describe('the roles of the operator', () => {
 
   test.each([
     ['operator.podLocks=false', true],
-    ['operator.podLocks=true,operator.namespaces={billing}', true],
+    ['operator.namespaces={billing}', true],
     ['operator.podLocks=false,operator.namespaces={billing}', false],
   ])('given %s, permit reading Nodes: %s', async (values, isPermitted) => {
     const manifests = await render('--set', values);
@@ -77,7 +79,7 @@ describe('the roles of the operator', () => {
 /** Returns the permissions that the operator checks at startup, by namespace. '' means all namespaces. */
 async function permissionsChecked(
   namespaces: readonly string[] | undefined,
-  features: Parameters<typeof checkOperatorPermissions>[3] = {},
+  features: Parameters<typeof checkOperatorPermissions>[3],
 ): Promise<(namespace: string) => string[]> {
   const checked: (readonly [string, string])[] = [];
   const requests: Requests = {
@@ -85,8 +87,9 @@ async function permissionsChecked(
       const { spec } = body as {
         spec: { resourceAttributes: Readonly<Record<string, string | undefined>> };
       };
-      const { namespace = '', group = '', resource = '', verb = '' } = spec.resourceAttributes;
-      checked.push([namespace, `${group} ${resource} ${verb}`]);
+      const { namespace = '', group, resource, subresource, verb } = spec.resourceAttributes;
+      const target = [resource, subresource].filter(Boolean).join('/');
+      checked.push([namespace, [group, target, verb].join(' ')]);
       const answer = { kind: 'done', body: { status: { allowed: true } }, serverTime: undefined };
       return Promise.resolve(answer as Outcome<T>);
     },

@@ -33,19 +33,20 @@ test('the monitoring values in docs/operations/install.md label everything that 
   ]);
 });
 
-test('Pod locks are rejected before Kubernetes 1.30, which has no admission policies', async () => {
-  const on = (version: string) =>
-    render('--set', 'operator.podLocks=true', '--kube-version', version);
-  await expect(on('1.29.9')).rejects.toThrow('operator.podLocks needs Kubernetes 1.30');
-  expect(await on('1.30.0-gke.1')).not.toEqual([]);
+test('the defaults are rejected before Kubernetes 1.30, which has no admission policies, and the value of the error helps', async () => {
+  const refusal = await render('--kube-version', '1.29.9').then(() => '', String);
+  expect(refusal).toContain('operator.podLocks needs Kubernetes 1.30');
+  const [, value = ''] = /or set (\S+)\./.exec(refusal) ?? [];
+  expect(await render('--kube-version', '1.29.9', '--set', value)).not.toEqual([]);
+  expect(await render('--kube-version', '1.30.0-gke.1')).not.toEqual([]);
 });
 
-test('operator.jobLocks needs operator.podLocks, and only it gives permissions on Jobs', async () => {
-  const rules = async (values: string) =>
-    JSON.stringify((await render('--set', values)).map((one) => one.rules));
-  await expect(rules('operator.jobLocks=true')).rejects.toThrow('set operator.podLocks=true');
-  expect(await rules('operator.jobLocks=true,operator.podLocks=true')).toContain('jobs/status');
-  expect(await rules('operator.podLocks=true')).not.toContain('jobs/status');
+test('the operator has the flag and the permissions for Jobs only with both Pod locks and Job locks', async () => {
+  const ofJobs = async (...options: readonly string[]) =>
+    new Set(JSON.stringify(await render(...options)).match(/--job-locks|jobs\/status/g));
+  expect(await ofJobs()).toEqual(new Set(['--job-locks', 'jobs/status']));
+  expect(await ofJobs('--set', 'operator.jobLocks=false')).toEqual(new Set());
+  expect(await ofJobs('--set', 'operator.podLocks=false')).toEqual(new Set());
 });
 
 describe('a value of an unexpected type', () => {

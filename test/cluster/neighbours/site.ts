@@ -51,7 +51,7 @@ export class Site implements AsyncDisposable {
     });
     cleanup.defer(() => controllers.end());
     await cluster.createNamespace(HOME);
-    const values = 'operator.podLocks=true,guard.enabled=true';
+    const values = 'guard.enabled=true';
     await runHelm(['install', 'leasehold', chart, '-n', HOME, '--set', values], {
       KUBECONFIG: cluster.kubeconfigPath,
     });

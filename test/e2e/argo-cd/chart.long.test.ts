@@ -7,6 +7,7 @@ import type { World } from '../../../harness/pods/world.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
 import { RELEASE } from '../../../harness/util/releases.ts';
 import { VERSION } from '../../../src/client/version.ts';
+import { fateOfLabelledPod } from '../../cluster/chart/pod-locks/pods.ts';
 import { expectAfterSync, Site, SYNCED, TIMEOUT_MS, withArgoCd } from './site.ts';
 
 const ON = { enabled: true };
@@ -83,6 +84,21 @@ withArgoCd.describe('the chart with all features, under Argo CD', () => {
         ]);
     });
 
+    test('turns Pod locks on in an upgrade from the defaults of the last release, and off in its rollback', async () => {
+      await using site = await Site.open({ otherCharts: [join(await findRelease(), chart)] });
+      const { client, namespace } = site.world;
+      await site.world.kubectl('wait', 'serviceaccount/default', '--for=create', '--timeout=150s');
+      const values = { operator: { createLease: false } };
+      for (const [version, fate] of [
+        [RELEASE.version, 'runs'],
+        [VERSION, 'gated'],
+        [RELEASE.version, 'runs'],
+      ] as const) {
+        await expectAfterSync(await site.install({ version, values, syncOptions }), SYNCED);
+        await expect.poll(() => fateOfLabelledPod(client, namespace)).toBe(fate);
+      }
+    });
+
     test('is Synced after an upgrade from the last release, and after its features are turned off', async () => {
       const { version } = RELEASE;
       const released = join(await findRelease(), chart);
@@ -100,7 +116,8 @@ withArgoCd.describe('the chart with all features, under Argo CD', () => {
       await expectAfterSync(application, SYNCED);
       expect(await installedChart()).toBe(`leasehold-${VERSION}`);
 
-      await site.install({ values: { operator: { createLease: false } }, syncOptions });
+      const operator = { createLease: false, podLocks: false };
+      await site.install({ values: { operator }, syncOptions });
       await expectAfterSync(application, {
         ...SYNCED,
         // These objects must not be pruned, and do not count for the status of the Application.

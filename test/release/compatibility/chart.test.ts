@@ -1,7 +1,10 @@
 import { globSync, readFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { load } from 'js-yaml';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { isObject } from '../../../src/util/json-fields.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { chart, findHelm, template } from '../../../harness/helm/helm.ts';
 import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
@@ -114,7 +117,11 @@ describe('the chart, compared with the released chart,', () => {
   });
 
   it.each(values)('renders the same objects after --reuse-values with %s', async (_, options) => {
-    expect(await rendered(reused(), options)).toEqual(await rendered(chart, options));
+    // Such an upgrade also keeps the defaults that have changed, which another test lists.
+    const defaults = ['-f', reused('values.yaml')];
+    expect(await rendered(reused(), options)).toEqual(
+      await rendered(chart, [...defaults, ...options]),
+    );
   });
 });
 
@@ -133,4 +140,20 @@ function identity({ kind, metadata, spec }: Manifest): unknown {
 it('the chart accepts all values that the released chart accepts', () => {
   const now = schemaOf(join(import.meta.dirname, '../../..'));
   expect(unlisted('chart', incompatibilities(schemaOf(PACKAGES.released), now))).toEqual([]);
+});
+
+function changedDefaults(before: unknown, now: unknown, at = 'values'): string[] {
+  if (!isObject(before) || !isObject(now)) {
+    return isDeepStrictEqual(before, now) ? [] : [`${at} has the default ${JSON.stringify(now)}`];
+  }
+  return Object.entries(before).flatMap(([name, value]) =>
+    changedDefaults(value, now[name], `${at}.${name}`),
+  );
+}
+
+it('the chart has the defaults of the released chart', () => {
+  const [before, now] = [PACKAGES.released, join(import.meta.dirname, '../../..')].map((project) =>
+    load(readFileSync(join(project, chart, 'values.yaml'), 'utf8')),
+  );
+  expect(unlisted('chart', changedDefaults(before, now))).toEqual([]);
 });

@@ -36,9 +36,7 @@ needs(OLDEST_HELM).describe('the oldest supported Helm', () => {
 
   test("names --kube-version for Pod locks, and renders them with the manual's command", async () => {
     const archive = await packageChart(oldestHelm, directory(), undefined);
-    await expect(
-      oldestHelm(['template', archive, '--set', 'operator.podLocks=true']),
-    ).rejects.toThrow('pass --kube-version');
+    await expect(oldestHelm(['template', archive])).rejects.toThrow('pass --kube-version');
     const command = commandOn(MANUAL, 'helm template').replace(/release\/\S+/, archive);
     const args = command.replace(/^helm | > .*/g, '').split(/[\s\\]+/);
     expect(await oldestHelm(args)).toContain('--pod-locks');

@@ -42,6 +42,8 @@ Deployment leasehold-operator:
             args:
               - operator
               - --port=8080
+              - --pod-locks
+              - --job-locks
               - --stuck-after=20
               - --kubeconfig=/config/kubeconfig
             env:

@@ -32,8 +32,8 @@ beforeAll(async () => {
 afterEach(() => site.denials.accept());
 
 /** Installs a release with the name of its namespace, and returns the credentials of its operator. */
-async function install(home: string, values: string): ReturnType<typeof podOf> {
-  const all = `fullnameOverride=${home},${values}`;
+async function install(home: string, ...values: readonly string[]): ReturnType<typeof podOf> {
+  const all = [`fullnameOverride=${home}`, ...values].join();
   await site.helm('install', home, chart, '-n', home, '--create-namespace', '--set', all);
   return podOf(site.cluster, home, 'operator-0', `${home}-operator`);
 }
@@ -54,13 +54,16 @@ function pathOf({ metadata }: Lease): string {
   return leasePath(metadata.namespace ?? '', metadata.name);
 }
 
-describe('with Pod locks, the operator by default', () => {
+describe('by default, the operator', () => {
   let token: string;
+  /** Is older than the chart, which rejects its label. */
+  let mistyped: Lease;
   const update = (lease: Lease) => outcomeOf(site.cluster, token, ['PUT', pathOf(lease), lease]);
   const remove = (lease: Lease) => outcomeOf(site.cluster, token, ['DELETE', pathOf(lease)]);
 
   beforeAll(async () => {
-    ({ token } = await install('limited', 'operator.podLocks=true'));
+    mistyped = await stored(election('a', { labels: { 'leasehold.dev/reclaim': 'true' } }));
+    ({ token } = await install('limited'));
     await site.denials.untilEnforced('default', token);
   });
 
@@ -76,13 +79,15 @@ describe('with Pod locks, the operator by default', () => {
       DISABLED,
     ],
     ['an election that never expires', election('a', { seconds: NEVER_EXPIRES }), {}],
-    [
-      'an election with an invalid opt-in',
-      election('a', { labels: { 'leasehold.dev/reclaim': 'true' } }),
-      {},
-    ],
   ])('cannot release, opt in or delete %s', async (_, given, labels) => {
-    const lease = await stored(given, labels);
+    await expectUnwritable(await stored(given, labels));
+  });
+
+  test('cannot release, opt in or delete an election with an invalid opt-in', async () => {
+    await expectUnwritable(mistyped);
+  });
+
+  async function expectUnwritable(lease: Lease): Promise<void> {
     const next = asReleased(lease);
     const writes = [
       next,
@@ -93,7 +98,7 @@ describe('with Pod locks, the operator by default', () => {
     ];
     for (const write of writes) expect(await update(write)).toBe('policy');
     expect(await remove(lease)).toBe('policy');
-  });
+  }
 
   test.each<[string, Lease, Labels]>([
     ['with its own label', election('a', { labels: ENABLED }), DISABLED],
@@ -133,7 +138,7 @@ describe('with Pod locks, the operator by default', () => {
 });
 
 test("a policy that fails does not stop a node's heartbeat", async () => {
-  const { token } = await install('broken', 'operator.podLocks=true');
+  const { token } = await install('broken');
   await site.denials.untilEnforced('default', token);
   const lease = await stored(heartbeat('node'));
   const spec = { matchConditions: null, validations: [{ expression: '1 / 0 == 1' }] };
@@ -153,17 +158,17 @@ test("with operator.namespaces, only the policy protects the other Leases of the
   const { token } = await install(home, 'operator.namespaces={default}');
   const patch = (name: string) =>
     outcomeOf(site.cluster, token, ['PATCH', leasePath(home, name), { spec: heartbeat('x').spec }]);
-  await expect.poll(() => patch('kube-scheduler')).toBe('allowed');
-  const limit = ['--reuse-values', '--set', 'operator.limitWrites=true'];
-  await site.helm('upgrade', home, chart, '-n', home, ...limit);
   await expect.poll(() => patch('kube-scheduler')).toBe('policy');
   expect(await patch('leasehold-operator')).toBe('allowed');
+  const unlimited = ['--reuse-values', '--set', 'operator.limitWrites=false'];
+  await site.helm('upgrade', home, chart, '-n', home, ...unlimited);
+  await expect.poll(() => patch('kube-scheduler')).toBe('allowed');
 });
 
 test("an application that shares the operator's account is limited only on request, and the denial's value undoes it", async () => {
   const home = 'shared';
   const application = `rbac.applications[0].namespace=${home},rbac.applications[0].serviceAccounts={shared-operator}`;
-  const { token, kubeconfig } = await install(home, `operator.podLocks=true,${application}`);
+  const { token, kubeconfig } = await install(home, application);
   const upgrade = (value: string) =>
     site.helm('upgrade', home, chart, '-n', home, '--reuse-values', '--set', value);
   const creation = () => outcomeOf(site.cluster, token, ['POST', leasePath(home), election('a')]);
@@ -186,16 +191,11 @@ test("an application that shares the operator's account is limited only on reque
   await lead('unlimited');
 });
 
-test('deploy/limit-writes limits the operator of deploy/', async () => {
+test('deploy/ limits its operator', async () => {
   await site.kubectl('apply', '-k', 'deploy');
   const request = ['create', 'token', 'leasehold-operator', '-n', 'leasehold'];
   const token = (await site.kubectl(...request)).trim();
   const lease = await stored(heartbeat('node'));
   const deletion = () => outcomeOf(site.cluster, token, ['DELETE', pathOf(lease)]);
-  await expect.poll(deletion).toBe('allowed');
-  await site.kubectl('apply', '-k', 'deploy/limit-writes');
   await expect.poll(deletion).toBe('policy');
-  await site.kubectl('apply', '--server-side', '-k', 'deploy/limit-writes');
-  await site.kubectl('delete', '-k', 'deploy/limit-writes');
-  await expect.poll(deletion).toBe('allowed');
 });

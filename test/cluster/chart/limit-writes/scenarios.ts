@@ -23,7 +23,6 @@ const VALUES = {
   namespaceOverride: HOME,
   guard: { enabled: true },
   operator: {
-    podLocks: true,
     serviceAccount: { name: ACCOUNT },
     holderPatterns: ['^(?<pod>[a-z0-9-]+)/(?<unique>[0-9a-f]+)$'],
   },

@@ -13,9 +13,9 @@ import { ENABLED, asReleased, election, heartbeat, outcomeOf } from './objects.t
 /** The values of each column of the table. */
 const COLUMNS = [
   'operator.enabled=true',
-  'operator.leaderLabel=true',
-  'operator.podLocks=true',
-  'operator.podLocks=true,operator.jobLocks=true',
+  'operator.jobLocks=false',
+  'operator.podLocks=false',
+  'operator.podLocks=false,operator.leaderLabel=true',
 ];
 const GROUPS: Readonly<Record<string, string>> = {
   leases: 'apis/coordination.k8s.io',
@@ -209,7 +209,7 @@ test("the table has a row for each permission of the operator's ClusterRoles", a
   const sent = Object.values(REQUESTS)
     .flat()
     .map(([verb, target]) => `${verb} ${target.replace(/\/[^/]+/, '')}`);
-  const granted = (await render('--set', COLUMNS.join()))
+  const granted = (await render('--set', 'operator.leaderLabel=true'))
     .filter(({ kind, metadata }) => kind === 'ClusterRole' && metadata.name.includes('operator'))
     .flatMap(({ rules = [] }) => rules)
     .flatMap(({ verbs, resources }) =>

@@ -4,9 +4,10 @@ import { useTools } from '../fixture.ts';
 
 const [PODS, JOBS, LEASES] = ['operator', 'operator-jobs', 'operator-leases'];
 const ACCOUNT = 'leasehold-operator';
-const podLocks = true;
+const ALL = [PODS, JOBS, LEASES];
 const limitWrites = true;
-const NO_POLICIES = { podLocks, jobLocks: true, podLockPolicies: { enabled: false } };
+const NO_LOCKS = { podLocks: false };
+const NO_POLICIES = { podLockPolicies: { enabled: false } };
 
 useTools();
 
@@ -19,54 +20,45 @@ function lockServers(namespace: string | undefined, name: string): object {
 }
 
 test.each<[string, readonly string[], object, object?]>([
-  ['the defaults', [], {}],
-  ['leader labels', [], { leaderLabel: true }],
-  ['Pod locks', [PODS, LEASES], { podLocks }],
-  ['Job locks', [PODS, JOBS, LEASES], { podLocks, jobLocks: true }],
-  ['Job locks without their policies', [], NO_POLICIES],
-  ['limitWrites=false', [PODS], { podLocks, limitWrites: false }],
-  ['an existing account', [PODS], { podLocks, serviceAccount: { create: false } }],
-  ['the account default', [PODS], { podLocks, serviceAccount: { name: 'default' } }],
-  ['another container', [PODS], { podLocks, extraContainers: [{ name: 'a', image: 'a' }] }],
-  ['an application of that account', [PODS], { podLocks }, applications('leasehold', ACCOUNT)],
-  [
-    'an application of another account',
-    [PODS, LEASES],
-    { podLocks },
-    applications('leasehold', 'a'),
-  ],
-  ['an application in another namespace', [PODS, LEASES], { podLocks }, applications('a', ACCOUNT)],
+  ['the defaults', ALL, {}],
+  ['no Job locks', [PODS, LEASES], { jobLocks: false }],
+  ['no Pod locks', [], NO_LOCKS],
+  ['only leader labels', [], { ...NO_LOCKS, leaderLabel: true }],
+  ['no policies for Pod locks', [], NO_POLICIES],
+  ['limitWrites=false', [PODS, JOBS], { limitWrites: false }],
+  ['an existing account', [PODS, JOBS], { serviceAccount: { create: false } }],
+  ['the account default', [PODS, JOBS], { serviceAccount: { name: 'default' } }],
+  ['another container', [PODS, JOBS], { extraContainers: [{ name: 'a', image: 'a' }] }],
+  ['an application of that account', [PODS, JOBS], {}, applications('leasehold', ACCOUNT)],
+  ['an application of another account', ALL, {}, applications('leasehold', 'a')],
+  ['an application in another namespace', ALL, {}, applications('a', ACCOUNT)],
   [
     "an application of that account in the operator's own namespace",
-    [PODS],
-    { podLocks },
+    [PODS, JOBS],
+    {},
     { namespaceOverride: 'a', ...applications('a', ACCOUNT) },
   ],
-  ['a lock server of that account', [PODS], { podLocks }, lockServers(undefined, ACCOUNT)],
-  ['a lock server in another namespace', [PODS, LEASES], { podLocks }, lockServers('a', ACCOUNT)],
+  ['a lock server of that account', [PODS, JOBS], {}, lockServers(undefined, ACCOUNT)],
+  ['a lock server in another namespace', ALL, {}, lockServers('a', ACCOUNT)],
   [
     "the use of a lock server's default account",
-    [PODS],
-    { podLocks, serviceAccount: { name: 'leasehold-server-orders' } },
+    [PODS, JOBS],
+    { serviceAccount: { name: 'leasehold-server-orders' } },
     lockServers(undefined, ''),
   ],
-  ['limitWrites', [LEASES], { limitWrites }],
+  ['limitWrites and no Pod locks', [LEASES], { limitWrites, ...NO_LOCKS }],
+  ['limitWrites and an existing account', ALL, { limitWrites, serviceAccount: { create: false } }],
   [
-    'limitWrites and an existing account',
-    [LEASES],
-    { limitWrites, serviceAccount: { create: false } },
-  ],
-  ['limitWrites and leader labels', [PODS, LEASES], { limitWrites, leaderLabel: true }],
-  [
-    'limitWrites and --leader-label',
+    'limitWrites and only leader labels',
     [PODS, LEASES],
-    { limitWrites, extraArgs: ['--leader-label'] },
+    { limitWrites, ...NO_LOCKS, leaderLabel: true },
   ],
   [
-    'limitWrites and Job locks without their policies',
-    [PODS, JOBS, LEASES],
-    { limitWrites, ...NO_POLICIES },
+    'limitWrites and only --leader-label',
+    [PODS, LEASES],
+    { limitWrites, ...NO_LOCKS, extraArgs: ['--leader-label'] },
   ],
+  ['limitWrites and no policies for Pod locks', ALL, { limitWrites, ...NO_POLICIES }],
   ['limitWrites and no operator', [], { limitWrites, enabled: false }],
 ])(
   'with %s, the chart limits the operator by the policies %j',
@@ -78,9 +70,8 @@ test.each<[string, readonly string[], object, object?]>([
   },
 );
 
-test('limitWrites needs Kubernetes 1.30, and the defaults do not', async () => {
-  const limited = ['--set', 'operator.limitWrites=true', '--kube-version'];
+test('limitWrites needs Kubernetes 1.30, also without Pod locks', async () => {
+  const limited = ['--set', 'operator.limitWrites=true,operator.podLocks=false', '--kube-version'];
   await expect(render(...limited, '1.29.9')).rejects.toThrow('limitWrites needs Kubernetes 1.30');
   expect(await render(...limited, '1.30.0-eks-1')).not.toEqual([]);
-  expect(await render('--kube-version', '1.29.9')).not.toEqual([]);
 });

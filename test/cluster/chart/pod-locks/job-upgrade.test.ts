@@ -9,7 +9,7 @@ import { newWorkload, workloadsPath } from './manifests.ts';
 import { prefixed } from './options.ts';
 import { gatesOf, namespaceForPods, newPod, podsPath, type Texts } from './pods.ts';
 
-const WITHOUT_JOB_LOCKS = ['--set', 'operator.podLocks=true'];
+const WITHOUT_JOB_LOCKS = ['--set', 'operator.jobLocks=false'];
 
 let site: ChartCluster;
 let namespace: string;
@@ -23,7 +23,7 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   await site.cluster.expect('DELETE', podsPath(namespace));
-  await upgrade('--install', '--set', 'operator.podLocks=true,operator.jobLocks=true');
+  await upgrade('--install', '--reset-values');
 });
 
 afterAll(() => site[Symbol.asyncDispose]());

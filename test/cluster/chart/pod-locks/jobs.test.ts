@@ -60,7 +60,7 @@ beforeAll(async () => {
   site = await ChartCluster.open();
   namespace = await namespaceForPods(site.cluster);
   for (const one of EXISTING) await create(one);
-  await upgrade('--install', '--set', 'operator.podLocks=true');
+  await upgrade('--install', '--set', 'operator.jobLocks=false');
   await eventually('the policy', () => rejectionOf(manifest('Job', SCOPE)));
   await eventually('the warnings', async () => {
     const path = `${workloadsPath('Job', namespace)}?dryRun=All`;

@@ -74,7 +74,7 @@ beforeAll(async () => {
     spec: { automountServiceAccountToken: false },
   });
   target = podsPath(billing, metadata.name);
-  await upgrade('--install', '--set', 'operator.podLocks=true');
+  await upgrade('--install');
   credentials = await podOf(site.cluster, HOME, 'operator-0', ACCOUNT);
   await untilPermitted(target);
   const patch = { metadata: { labels: { app: 'b' } } };

@@ -84,3 +84,19 @@ export async function rejection(
 export async function untilRejected(...request: Parameters<typeof rejection>): Promise<void> {
   await eventually('the policy', async () => (await rejection(...request)) !== undefined);
 }
+
+/** What happens to a new Pod that has the label, but no gate in its manifest. */
+export async function fateOfLabelledPod(
+  cluster: Pick<ClusterAccess, 'request'>,
+  namespace: string,
+): Promise<'runs' | 'gated' | 'rejected'> {
+  const path = `${podsPath(namespace)}?dryRun=All`;
+  const { status, body } = await cluster.request<Pod & { message?: string }>(
+    'POST',
+    path,
+    newPod({ gates: [] }),
+  );
+  if (status < 300) return gatesOf(body).includes(LOCK_GATE) ? 'gated' : 'runs';
+  if (body.message?.includes('no scheduling gate')) return 'rejected';
+  throw new Error(`${String(status)} ${body.message ?? ''}`);
+}

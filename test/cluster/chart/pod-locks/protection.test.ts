@@ -35,7 +35,7 @@ useTools();
 beforeAll(async () => {
   site = await ChartCluster.open();
   home = await site.cluster.createNamespace();
-  await upgrade('--install', '--set', 'operator.podLocks=true');
+  await upgrade('--install');
   const args = ['operator', '--port=0', '--pod-locks', '--election-namespace=default'];
   operator = Program.start(args, { KUBECONFIG: site.cluster.kubeconfigPath });
 });
@@ -241,24 +241,25 @@ describe('helm upgrade, while Pods hold and wait,', () => {
   });
 
   test.each([
-    ['operator.enabled=false,operator.podLocks=true', 'turns Pod locks off'],
-    ['fullnameOverride=another', 'turns Pod locks off'],
-    [
-      'operator.podLocks=true,operator.namespaces={default}',
-      'limits Pod locks to the namespaces default',
-    ],
+    ['operator.enabled=false', 'turns Pod locks off'],
+    ['fullnameOverride=another,operator.podLocks=false', 'turns Pod locks off'],
+    ['operator.namespaces={default}', 'limits Pod locks to the namespaces default'],
   ])('is refused with %s', async (values, effect) => {
     expect(await refusal('--set', values)).toContain(`this upgrade ${effect}, but Pods`);
   });
 
-  test('is refused without the earlier values, and passes with the flags or the command of the message', async () => {
-    const forgetful = ['--set', 'image.tag=new'];
-    const message = await refusal(...forgetful);
-    expect(await upgrade(...forgetful, ...argumentsAfter('or add:', message))).toContain(
+  test('keeps Pod locks without the earlier values', async () => {
+    expect(await upgrade('--set', 'image.tag=new')).toContain('Pod locks are on');
+  });
+
+  test('is refused without Pod locks, and passes with the flags or the command of the message', async () => {
+    const off = ['--set', 'operator.podLocks=false'];
+    const message = await refusal(...off);
+    expect(await upgrade(...off, ...argumentsAfter('or add:', message))).toContain(
       'Pod locks are on',
     );
     await site.kubectl(...argumentsAfter('first run: kubectl', message));
-    expect(await upgrade(...forgetful)).not.toContain('Pod locks are on');
+    expect(await upgrade(...off)).not.toContain('Pod locks are on');
   });
 
   test('lets an admin of two namespaces drop one, only after its Pods have released their locks', async () => {
@@ -272,7 +273,7 @@ describe('helm upgrade, while Pods hold and wait,', () => {
       site.helm(
         ...['upgrade', '--install', 'own', chart, ...release],
         ...['--set', 'rbac.roles=false,operator.priorityClass.create=false'],
-        ...['--set', 'operator.podLocks=true,operator.podLockPolicies.enabled=false'],
+        ...['--set', 'operator.podLockPolicies.enabled=false'],
         ...['--set', `operator.namespaces={${namespaces.join()}}`],
       );
     await watch(kept, dropped);

@@ -67,7 +67,7 @@ beforeAll(async () => {
 afterAll(() => site[Symbol.asyncDispose]());
 
 function install(namespace: string, ...options: readonly string[]): Promise<string> {
-  const values = `operator.podLocks=true,operator.namespaces={${namespace}}`;
+  const values = `operator.namespaces={${namespace}}`;
   return site.helm('install', 'leasehold', chart, '-n', namespace, '--set', values, ...options);
 }
 
@@ -124,10 +124,23 @@ describe('a new Pod', () => {
     const spec = { nodeSelector: { 'kubernetes.io/hostname': 'a' } };
     expect(await rejectionOfNew({ spec })).toBeUndefined();
   });
+});
 
-  test('is neither rejected nor changed in a namespace that no operator watches', async () => {
-    expect(gatesOf(await create(unwatched, { gates: [] }))).toEqual([]);
-    expect(await rejectionOfNew({ labels: {} }, unwatched)).toBeUndefined();
+describe('in a namespace that no release watches, a Pod', () => {
+  beforeAll(async () => {
+    await untilRejected(site.cluster, 'POST', podsPath(unwatched), newPod({ gates: [] }));
+  });
+
+  test('needs the gate if it has the label', async () => {
+    expect(await rejectionOfNew({ gates: [] }, unwatched)).toContain('no scheduling gate');
+    expect(await rejectionOfNew({}, unwatched)).toBeUndefined();
+    expect(gatesOf(await create(unwatched, PLAIN))).toEqual([]);
+  });
+
+  test('cannot get the label later', async () => {
+    const path = podsPath(unwatched, (await create(unwatched, PLAIN)).metadata.name);
+    const patch = { metadata: { labels: LABELS } };
+    expect(await rejection(site.cluster, 'PATCH', path, patch)).toContain('cannot be added');
   });
 });
 

@@ -10,6 +10,8 @@ interface Case {
   readonly kind: WorkloadKind;
   readonly options: WorkloadOptions;
   readonly expected: readonly WorkloadProblem['kind'][];
+  /** Whether the Pods would run without what they ask for. */
+  readonly isRejected?: true;
 }
 
 const TEMPLATES = KINDS.filter((kind) => kind !== 'Pod');
@@ -22,11 +24,13 @@ const INIT = { ...CONTAINER, name: 'init' };
 const SIDECAR = { ...INIT, restartPolicy: 'Always' };
 const MISSPELT_LABELS = [
   ...['locks', 'Lock', 'lokc', 'lok', 'look', 'pod-lock'].map((name) => `leasehold.dev/${name}`),
-  ...['leasehold.io', 'leasehold', 'leashold.dev', 'laesehold.dev', 'lease-hold.dev'].map(
+  ...['leasehold', 'leashold.dev', 'laesehold.dev', 'lease-hold.dev'].map(
     (domain) => `${domain}/lock`,
   ),
-  ...['leasehold.dev.lock', 'leasehold-lock', 'leasehold.io/locks'],
+  ...['leasehold.dev.lock', 'leasehold-lock'],
 ];
+/** These may belong to somebody else. */
+const OTHER_DOMAINS = ['leasehold.io/lock', 'leasehold.io/locks'];
 const MISSPELT_OPTIONS: Texts[] = [
   prefixed({ permit: '2' }),
   prefixed({ atMost: '1h' }),
@@ -44,6 +48,10 @@ function cases(
   all: readonly WorkloadOptions[],
 ): Case[] {
   return kinds.flatMap((kind) => all.map((options) => ({ kind, options, expected })));
+}
+
+function rejected(...all: Parameters<typeof cases>): Case[] {
+  return cases(...all).map((one) => ({ ...one, isRejected: true }));
 }
 
 function rolling(
@@ -161,23 +169,42 @@ export const CORRECT = [
   ...cases(['StatefulSet'], [], [{ annotations: PERMITS, workloadSpec: { replicas: 2 } }]),
 ];
 
-/** Mistakes whose warnings say exactly how to edit the manifest. */
+/** Mistakes whose messages say exactly how to edit the manifest. */
 export const CORRECTABLE = [
-  ...cases(
+  ...rejected(
     KINDS,
     ['ineffective-key'],
     [
       { ...PLAIN, annotations: LOCK },
-      { labels: { ...LOCK, ...PERMITS } },
       { gates: [], labels: prefixed({ locks: 'database' }), annotations: PERMITS },
     ],
   ),
-  ...cases(
+  ...rejected(
     TEMPLATES,
     ['ineffective-key'],
     [
       { ...PLAIN, metadata: { labels: LOCK } },
       { labels: {}, metadata: { annotations: LOCK } },
+    ],
+  ),
+  ...rejected(
+    ['CronJob'],
+    ['ineffective-key'],
+    [
+      { ...PLAIN, jobMetadata: { labels: LOCK } },
+      ...MISSPELT_LABELS.map((key) => ({ labels: { [key]: 'database' } })),
+    ],
+  ),
+  ...rejected(
+    ['Job'],
+    ['ineffective-key', 'ineffective-key', 'ineffective-key'],
+    [{ labels: {}, metadata: { labels: { ...LOCK, ...PERMITS, ...prefixed({ until: 'end' }) } } }],
+  ),
+  ...cases(KINDS, ['ineffective-key'], [{ labels: { ...LOCK, ...PERMITS } }]),
+  ...cases(
+    TEMPLATES,
+    ['ineffective-key'],
+    [
       { metadata: { annotations: PERMITS } },
       { metadata: { labels: prefixed({ lock: 'another' }) } },
     ],
@@ -186,20 +213,14 @@ export const CORRECTABLE = [
     ['CronJob'],
     ['ineffective-key'],
     [
-      { ...PLAIN, jobMetadata: { labels: LOCK } },
       { jobMetadata: { annotations: PERMITS } },
       { jobMetadata: { annotations: prefixed({ scope: 'job' }) } },
       { annotations: prefixed({ lockNamespace: 'backups' }) },
-      ...MISSPELT_LABELS.map((key) => ({ labels: { [key]: 'database' } })),
+      ...OTHER_DOMAINS.map((key) => ({ labels: { [key]: 'database' } })),
       ...MISSPELT_OPTIONS.map((annotations) => ({ annotations })),
     ],
   ),
   ...cases(['Pod'], ['ineffective-key'], [ownedBy('argoproj.io/v1alpha1', 'Workflow')]),
-  ...cases(
-    ['Job'],
-    ['ineffective-key', 'ineffective-key', 'ineffective-key'],
-    [{ labels: {}, metadata: { labels: { ...LOCK, ...PERMITS, ...prefixed({ until: 'end' }) } } }],
-  ),
   ...cases(KINDS, ['unknown-key'], [{ annotations: prefixed({ timeout: '1m' }) }]),
   ...cases(KINDS, ['missing-label'], [{ ...PLAIN, annotations: PERMITS }]),
   ...cases(TEMPLATES, ['missing-label'], [{ labels: {} }]),
@@ -248,8 +269,14 @@ export const CORRECTABLE = [
   ),
 ];
 
-/** Their warnings describe the valid values, which {@link CORRECT} has. */
+/** Their messages describe the valid values, which {@link CORRECT} has. */
 export const INVALID = [
+  ...rejected(KINDS, ['unknown-value'], [{ ...PLAIN, labels: prefixed({ sidecar: 'enabled' }) }]),
+  ...rejected(
+    TEMPLATES,
+    ['unknown-value'],
+    [{ ...PLAIN, metadata: { labels: prefixed({ sidecar: 'no' }) } }],
+  ),
   ...cases(
     TEMPLATES,
     ['invalid-request'],

@@ -19,23 +19,34 @@ import { useTools } from '../fixture.ts';
 import { ChartCluster, leasehold } from '../installed.ts';
 import { ADMISSION, argumentsAfter, canMutate, warningsOf } from './admission.ts';
 import { KINDS, corrections, newWorkload, workloadsPath } from './manifests.ts';
-import { PLAIN, namespaceForPods } from './pods.ts';
+import { PLAIN, namespaceForPods, untilRejected } from './pods.ts';
 import { CORRECT, CORRECTABLE, INVALID } from './workload-cases.ts';
 
 const MISPLACED = { ...PLAIN, metadata: { name: 'backup', labels: { [LOCK_LABEL]: 'database' } } };
+const MISSPELT_OPTION = { annotations: { 'leasehold.dev/permit': '2' } };
 
 let site: ChartCluster;
 /** Watched by a release that does not add the gate. */
 let watched: string;
+/** Has workloads with mistakes that are older than the release. */
+let older: string;
 
 useTools();
 
 beforeAll(async () => {
   site = await ChartCluster.open();
   watched = await namespaceForPods(site.cluster);
-  const values = `operator.podLocks=true,operator.jobLocks=true,operator.namespaces={${watched}},operator.podLockPolicies.mutating=false`;
+  older = await namespaceForPods(site.cluster);
+  await create(newWorkload('Job', MISPLACED), older);
+  const values = `operator.namespaces={${watched}},operator.podLockPolicies.mutating=false`;
   await upgrade('--install', '--set', values);
-  await firstWarning(newWorkload('Job', MISPLACED), watched);
+  await firstWarning(newWorkload('Job', MISSPELT_OPTION), watched);
+  await untilRejected(
+    site.cluster,
+    'POST',
+    workloadsPath('Job', watched),
+    newWorkload('Job', MISPLACED),
+  );
 });
 
 afterAll(() => site[Symbol.asyncDispose]());
@@ -67,16 +78,27 @@ async function untilNoWarning(manifest: Json, namespace: string): Promise<void> 
   );
 }
 
-/** Checks that the object was admitted, with warnings that equal the problems in TypeScript. Returns their kinds. */
-function agreedProblems(response: ApiResponse<Json>): string[] {
+/** The warnings of a response, and the message of its rejection. */
+function messagesOf(response: ApiResponse<Json>): string[] {
+  const [, ...denial] = /denied request: (.*)/.exec(text(response.body.message)) ?? [];
+  return [...denial, ...warningsOf(response)];
+}
+
+/**
+ * Checks that the messages of a response equal the problems in TypeScript. Returns their kinds.
+ *
+ * @param rejected - the manifest, if the request must be rejected
+ */
+function agreedProblems(response: ApiResponse<Json>, rejected?: Json): string[] {
   const { status, body } = response;
-  expect(status, text(body.message)).toBeLessThan(300);
-  const workload = parseWorkload(body.kind as WorkloadKind, body);
+  expect(status >= 300, text(body.message)).toBe(rejected !== undefined);
+  const object = rejected ?? body;
+  const workload = parseWorkload(object.kind as WorkloadKind, object);
   const admission = { isUnwatched: false, needsGate: true, lacksJobLocks: false };
   const problems =
     workload && mentionsLeasehold(workload) ? [...workloadProblems(workload, admission)] : [];
   const messages = problems.map(({ cause, remedy }) => `${cause}: ${remedyText(remedy, String)}`);
-  expect(warningsOf(response).sort()).toEqual(messages.sort());
+  expect(messagesOf(response).sort()).toEqual(messages.sort());
   return problems.map(({ kind }) => kind);
 }
 
@@ -87,18 +109,19 @@ async function doctor(kubeconfig: string, ...scope: readonly string[]): Promise<
 }
 
 describe('the policy and the diagnosis', () => {
-  for (const { kind, options, expected } of [...CORRECT, ...INVALID]) {
+  for (const { kind, options, expected, isRejected } of [...CORRECT, ...INVALID]) {
     test(`find ${expected.join() || 'nothing'} in a ${kind} with ${JSON.stringify(options)}`, async () => {
-      expect(agreedProblems(await dryRun(newWorkload(kind, options)))).toEqual(expected);
+      const manifest = newWorkload(kind, options);
+      expect(agreedProblems(await dryRun(manifest), isRejected && manifest)).toEqual(expected);
     });
   }
 
-  for (const { kind, options, expected } of CORRECTABLE) {
+  for (const { kind, options, expected, isRejected } of CORRECTABLE) {
     test(`correct ${expected.join()} in a ${kind} with ${JSON.stringify(options)}`, async () => {
       const manifest = newWorkload(kind, options);
       const response = await dryRun(manifest);
-      expect(agreedProblems(response)).toEqual(expected);
-      const alternatives = warningsOf(response).reduce(
+      expect(agreedProblems(response, isRejected && manifest)).toEqual(expected);
+      const alternatives = messagesOf(response).reduce(
         (manifests, warning) => manifests.flatMap((one) => corrections(one, warning)),
         [manifest],
       );
@@ -149,8 +172,12 @@ describe('the policy and the diagnosis', () => {
       (_, index) => `example.com/annotation-${String(index)}`,
     );
     const annotations = Object.fromEntries(keys.map((key) => [key, 'x'.repeat(500)]));
-    const response = await dryRun(newWorkload('Job', { ...MISPLACED, annotations }));
-    expect(agreedProblems(response)).toEqual(['ineffective-key']);
+    const misplaced = newWorkload('Job', { ...MISPLACED, annotations });
+    expect(agreedProblems(await dryRun(misplaced), misplaced)).toEqual(['ineffective-key']);
+    const misspelt = newWorkload('Job', {
+      annotations: { ...annotations, ...MISSPELT_OPTION.annotations },
+    });
+    expect(agreedProblems(await dryRun(misspelt))).toEqual(['ineffective-key']);
   });
 
   test('find nothing in the examples and the chart', async () => {
@@ -167,14 +194,12 @@ describe('the policy and the diagnosis', () => {
 describe('doctor', () => {
   test('repeats the warning for each kind, and is good after the corrections', async () => {
     const manifests = KINDS.map((kind) =>
-      newWorkload(kind, {
-        annotations: { 'leasehold.dev/permit': '2' },
-        metadata: { name: 'typo' },
-      }),
+      newWorkload(kind, { ...MISSPELT_OPTION, metadata: { name: 'typo' } }),
     );
     const warnings = await Promise.all(manifests.map((one) => firstWarning(one, watched)));
     const paths = await Promise.all(manifests.map((one) => create(one)));
-    const findings = await doctor(site.cluster.kubeconfigPath, '-A');
+    const all = await doctor(site.cluster.kubeconfigPath, '-A');
+    const findings = all.filter(({ data }) => data?.namespace !== older);
     expect(findings.map(({ message, remedy = '' }) => `${message}: ${remedy}`)).toEqual(
       KINDS.map((kind, index) => `namespace ${watched}: ${kind} typo: ${warnings[index] ?? ''}`),
     );
@@ -190,7 +215,7 @@ describe('doctor', () => {
 
   test('reports a missing gate, and skips a Pod that has finished', async () => {
     await create(newWorkload('CronJob', { gates: [] }));
-    const pod = await create(newWorkload('Pod', { ...PLAIN, annotations: { [LOCK_LABEL]: 'a' } }));
+    const pod = await create(newWorkload('Pod', MISSPELT_OPTION));
     await site.cluster.expect('PATCH', `${pod}/status`, { status: { phase: 'Succeeded' } });
     expect(await doctor(site.cluster.kubeconfigPath, '-n', watched)).toMatchObject([
       { level: 'bad', data: { kind: 'missing-gate' } },
@@ -198,11 +223,10 @@ describe('doctor', () => {
   });
 
   test('checks what it may list, and names the rest', async () => {
-    await create(newWorkload('Job', { gates: [] }));
-    await create(newWorkload('Job', MISPLACED));
+    await create(newWorkload('Job', { gates: [] }), older);
     const rule = { apiGroups: ['batch', 'apps'], resources: ['*'], verbs: ['list'] };
-    await site.cluster.grant(watched, { kind: 'User', name: 'jane' }, [rule]);
-    const findings = await doctor(await site.userKubeconfig('jane'), '-n', watched);
+    await site.cluster.grant(older, { kind: 'User', name: 'jane' }, [rule]);
+    const findings = await doctor(await site.userKubeconfig('jane'), '-n', older);
     expect(findings.map(({ level, message }) => `${level} ${message}`)).toEqual([
       'bad Job backup: leasehold.dev/lock in metadata.labels has no effect',
       expect.stringMatching(/^info pods, replicationcontrollers were not checked/),
@@ -217,11 +241,17 @@ describe('outside operator.namespaces', () => {
     const warning = await firstWarning(newWorkload('Pod'), namespace);
     for (const kind of KINDS) {
       const response = await dryRun(newWorkload(kind, { gates: [] }), namespace);
-      expect([response.status, ...warningsOf(response)]).toEqual([201, warning]);
+      expect(warningsOf(response)).toEqual([warning]);
+      expect(response.status).toBe(kind === 'Pod' ? 422 : 201);
       expect(warningsOf(await dryRun(newWorkload(kind, PLAIN), namespace))).toEqual([]);
     }
     await site.kubectl(...argumentsAfter('kubectl', warning));
     await untilNoWarning(newWorkload('Pod'), namespace);
+  });
+
+  test('a misplaced label is rejected too', async () => {
+    const response = await dryRun(newWorkload('Job', MISPLACED), older);
+    expect(response.body.message).toContain('leasehold.dev/lock in metadata.labels has no effect');
   });
 
   test("the upgrade in the warning ends it, and doctor's finding", async () => {
@@ -234,7 +264,7 @@ describe('outside operator.namespaces', () => {
 
     const mutating = `operator.podLockPolicies.mutating=${String(canMutate)}`;
     await upgrade(...argumentsAfter('upgrade it with', warning), '--set', mutating);
-    await firstWarning(newWorkload('Job', MISPLACED), namespace);
+    await firstWarning(newWorkload('Job', MISSPELT_OPTION), namespace);
     await untilNoWarning(newWorkload('CronJob', options), namespace);
     expect(await check()).toMatchObject([{ level: 'good' }]);
   });
