@@ -1,4 +1,5 @@
 import assert from 'node:assert';
+import { leadOnce } from '../../../../harness/util/lead-once.ts';
 import { PARTITIONS, partitionOf } from '../../../../src/lock-server/server/messages.ts';
 import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
 import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
@@ -79,7 +80,7 @@ function electionOf({ client, settings: { ttl, priority } }: Pod) {
 }
 
 export const election: Driver = {
-  replica: (pod) => electionOf(pod).run((term) => pod.workUnder(NAME, term), pod.deadline),
+  replica: (pod) => leadOnce(electionOf(pod), (term) => pod.workUnder(NAME, term), pod.deadline),
 };
 
 /** Waits until `observe()` yields a leader that matches. */
@@ -93,10 +94,14 @@ export const observer: Driver = {
   holder: election.replica,
   waiter: (pod) => observeLeader(pod, (identity) => identity === undefined),
   replica: (pod) =>
-    electionOf(pod).run((term) => {
-      const work = () => observeLeader(pod, (identity) => identity === term.identity);
-      return pod.workUnder(NAME, term, { work });
-    }, pod.deadline),
+    leadOnce(
+      electionOf(pod),
+      (term) => {
+        const work = () => observeLeader(pod, (identity) => identity === term.identity);
+        return pod.workUnder(NAME, term, { work });
+      },
+      pod.deadline,
+    ),
 };
 
 export function jobOf({ client, settings }: Pod, defaults: Partial<JobOptions> = {}) {
