@@ -29,6 +29,7 @@ const RATIOS: readonly Ratio[] = [
 /**
  * Measures the time from a holder's failure until its successor works, on two real nodes with default settings.
  * `--samples 5` sets the repetitions, and `--no-build` uses the images of the previous run.
+ * `--crash-delay 0s` measures holders that skip the 3 s after a crash.
  * `--released` only compares the supervisor and the sidecar with those of the last release.
  */
 export async function measure(): Promise<Figure[]> {
@@ -37,6 +38,7 @@ export async function measure(): Promise<Figure[]> {
     allowNegative: true,
     options: {
       samples: { type: 'string', default: '5' },
+      'crash-delay': { type: 'string' },
       released: { type: 'boolean', default: false },
       build: { type: 'boolean', default: true },
     },
@@ -44,10 +46,17 @@ export async function measure(): Promise<Figure[]> {
   const count = Number(values.samples);
   if (values.released) return compareWithRelease(count, values.build);
   checkPeers('postgres', 'redis');
-  return figuresOf(await onTwoNodes(values.build, (cluster) => collect(cluster, count)), RATIOS);
+  return figuresOf(
+    await onTwoNodes(values.build, (cluster) => collect(cluster, count, values['crash-delay'])),
+    RATIOS,
+  );
 }
 
-async function collect(cluster: TwoNodes, count: number): Promise<Sample[]> {
+async function collect(
+  cluster: TwoNodes,
+  count: number,
+  crashDelay: string | undefined,
+): Promise<Sample[]> {
   const elector = await findElector();
   const { world: operated, network } = cluster;
   await using postgres = await startPostgres(network);
@@ -69,6 +78,7 @@ async function collect(cluster: TwoNodes, count: number): Promise<Sample[]> {
     host: network.address,
     postgresPort: postgres.port,
     redisPort: redis.port,
+    crashDelay,
   });
   return await samplesOf(
     signalFailures(cluster, rows, count),

@@ -38,7 +38,10 @@ export async function compareWithRelease(count: number, build: boolean): Promise
     const { world } = cluster;
     // The records are in files, and following the logs would only cost CPU time.
     world.logs.end();
-    const rows = KINDS.flatMap((kind) => [kind, released(kind)]).map((kind) => ({ world, kind }));
+    // The crash delay would hide any slowdown.
+    const rows = KINDS.flatMap((kind) => [{ ...kind, crashDelay: '0s' }, released(kind)]).map(
+      (kind) => ({ world, kind }),
+    );
     // Run forwards and then backwards, so that neither version always fails first.
     return samplesOf(
       signalFailures(cluster, rows, Math.ceil(count / 2), FAILURES),

@@ -30,6 +30,8 @@ interface RowDeps {
   readonly host: string;
   readonly postgresPort: number;
   readonly redisPort: number;
+  /** Undefined for the default. */
+  readonly crashDelay: string | undefined;
 }
 
 export const SUPERVISED: HolderKind = {
@@ -48,7 +50,7 @@ export function rowsOf(deps: RowDeps): Row[] {
     { world, kind: clientGo('client-go-reclaim', elector, world), optsIn: true },
     ...[LOCK, ELECTION, SUPERVISED, PYTHON, postgres, GO, JAVA, POD_LOCK].map((kind) => ({
       world,
-      kind,
+      kind: { ...kind, crashDelay: deps.crashDelay },
     })),
   ];
 }

@@ -5,7 +5,8 @@
 import type * as library from '../../src/index.ts';
 
 const { connect } = (await import(process.env.LEASEHOLD_BUILD ?? '')) as typeof library;
-const leasehold = await connect({ ttl: '60s' });
+// The crash delay would hide the time that is measured.
+const leasehold = await connect({ ttl: '60s', crashDelay: 0 });
 const server = process.env.LEASEHOLD_BENCH_SERVER;
 const locks = server === undefined ? leasehold : leasehold.server(server);
 await locks.lock(process.env.LEASEHOLD_BENCH_LOCK ?? '').acquire();

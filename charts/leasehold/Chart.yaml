@@ -1,6 +1,6 @@
 apiVersion: v2
 name: leasehold
-description: Distributed locks and leader election on Kubernetes Leases, with failover in about a second after a container crashes
+description: Distributed locks and leader election on Kubernetes Leases, with failover within seconds after a container crashes
 type: application
 version: 0.12.0
 appVersion: 0.12.0

@@ -45,8 +45,8 @@ func WithAtMost(limit time.Duration) LockOption { return withDuration("atMost", 
 func WithHold(hold time.Duration) LockOption { return withDuration("hold", hold) }
 
 // WithLockDelay keeps the lock taken for this long after its holder has died, so
-// that the holder's pending requests can end. It is whole seconds, up to an hour.
-// Lock servers do not support it.
+// that the holder's pending requests can end. It adds to the sidecar's crash delay,
+// and is whole seconds, up to an hour. Lock servers do not support it.
 func WithLockDelay(delay time.Duration) LockOption {
 	return func(c *claim) error {
 		c.lockDelay = min(max(delay, 0), time.Hour)

@@ -9,6 +9,6 @@ RUN npm ci --omit=dev && npm cache clean --force
 COPY *.ts ./
 # runAsNonRoot needs a numeric user.
 USER 1000:1000
-# `leasehold run` releases the Lease at once if the controller crashes.
+# `leasehold run` releases the Lease after 3 s if the controller crashes.
 ENTRYPOINT ["tini", "--", "node_modules/.bin/leasehold", "run", "--"]
 CMD ["node", "main.ts"]

@@ -17,7 +17,7 @@ spec:
       containers:
         - name: main
           image: leasehold-examples
-          # Below `leasehold run`, the next one migrates at once when this one dies.
+          # Below `leasehold run`, the next one migrates 3 s after this one dies.
           args: [run, --, node, examples/migration/main.ts]
           env:
             - { name: DATABASE_URL, value: postgres://postgres@postgres/postgres }

@@ -17,7 +17,7 @@ spec:
       containers:
         - name: main
           image: leasehold-examples
-          # Below `leasehold run`, others go on with its shards at once when it dies.
+          # Below `leasehold run`, others go on with its shards 3 s after it dies.
           args: [run, --, node, examples/sharded-consumer/main.ts]
           env:
             - { name: DATABASE_URL, value: postgres://postgres@postgres/postgres }

@@ -1,6 +1,7 @@
 import { formatEntry } from '../../src/protocol/entry.ts';
 import { LEASE_API_VERSION, microTime } from '../../src/protocol/lease.ts';
 import { HOLDER_PREFIX, NEVER_EXPIRES } from '../../src/protocol/record.ts';
+import { withCrashDelay } from '../../src/protocol/crash-delay.ts';
 import { newSessionLease } from '../../src/protocol/session-lease.ts';
 import type { ApiServer } from '../../src/testing/index.ts';
 
@@ -47,7 +48,7 @@ export function populate(store: Store): void {
   const sessionFields = { 'f:spec': { 'f:holderIdentity': {}, 'f:renewTime': {} } };
   for (let at = 0; at < SESSIONS; at += 1) {
     const pod = at % PODS;
-    const { metadata, spec } = newSessionLease({
+    const session = newSessionLease({
       name: `${podName(pod)}-${hex(at)}`,
       namespace: NAMESPACE,
       identity: podName(pod),
@@ -56,6 +57,8 @@ export function populate(store: Store): void {
       owner: { apiVersion: 'v1', kind: 'Pod', name: podName(pod), uid: podUid(pod) },
       container: 'main',
     });
+    // The crash delay would hide the time that the operator needs.
+    const { metadata, spec } = withCrashDelay(session, 0);
     put('leases', {
       apiVersion: LEASE_API_VERSION,
       kind: 'Lease',

@@ -26,3 +26,4 @@ while (held.valid) {
   if (!(await send('write', held.fence))) break;
   await pause(PAUSE_MS);
 }
+await leasehold.close();

@@ -73,6 +73,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'Ambiguous schedules are rejected.' },
 
   // The crash delay
+  { step: 'A successor waits 3 s after a crash.' },
 
   // The sidecar, its clients and the fences
   { step: 'Durations for the sidecar need a unit.' },

@@ -50,7 +50,7 @@ class Client:
             name: Identifies the lock in the namespace, for programs in all languages.
             wait: How long to wait for the lock. None means no limit.
             at_most: The longest hold. After that, the lock is lost.
-            lock_delay: How long the lock stays taken after its holder has died.
+            lock_delay: How much longer the lock stays taken after its holder has died.
             hold: How long the sidecar keeps the lock without a renewal: 30 seconds by default.
                 If it is given, the end of the process does not release the lock any earlier.
             metadata: Shown by `status()` and `leasehold describe`.

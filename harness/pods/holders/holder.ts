@@ -1,13 +1,14 @@
 /**
  * `holder.ts lock|election|job|shard|server` acquires the lock named in LOCK, and records ten times a second that it
- * holds it. All settings but TTL are the defaults. After a loss it requests the lock again.
+ * holds it. All settings but TTL and CRASH_DELAY are the defaults. After a loss it requests the lock again.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Duration } from 'leasehold';
 
 const name = process.env.LOCK ?? '';
 const options = process.env.TTL ? { ttl: process.env.TTL as Duration } : {};
-const leasehold = await connect(options);
+const crashDelay = process.env.CRASH_DELAY;
+const leasehold = await connect(crashDelay ? { ...options, crashDelay } : options);
 
 async function work(held: { readonly valid: boolean; readonly fence: bigint }): Promise<void> {
   // The time is read first: a hold that is valid afterwards was valid then.

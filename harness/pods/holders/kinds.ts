@@ -13,6 +13,8 @@ export interface HolderKind {
   readonly uses?: 'sidecar' | 'pod-lock';
   /** The TTL of its session and elections, such as `5m`. */
   readonly ttl?: string;
+  /** The `crashDelay` of its client or sidecar, such as `0s`. */
+  readonly crashDelay?: string | undefined;
   /** Maps paths in the container to paths on this machine. */
   readonly mounts?: Readonly<Record<string, string>>;
   /** A built `dist` on this machine. It replaces the library and the commands of the images, also in the sidecar. */
@@ -85,6 +87,7 @@ export function holderPod(
     env: [
       { name: 'LOCK', value: lock },
       { name: 'TTL', value: kind.ttl ?? '' },
+      { name: 'CRASH_DELAY', value: kind.crashDelay ?? '' },
       { name: 'FENCE', valueFrom: fence },
     ],
     resources: { requests: { cpu: '20m' } },
@@ -96,6 +99,7 @@ export function holderPod(
   };
   const sidecar = {
     ...sidecarContainer(),
+    ...(kind.crashDelay !== undefined && { args: ['sidecar', '--crash-delay', kind.crashDelay] }),
     image,
     volumeMounts: main.volumeMounts.filter(({ mountPath }) => mountPath === DIST),
   };

@@ -79,7 +79,7 @@ export function judgeOperator(
     const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l ${OPERATOR_SELECTOR}`}; if it was removed permanently: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
-  const message = `the operator: not found, as no namespace has the Lease ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;
+  const message = `the operator: not found, as no namespace has the Lease ${ELECTION}. It is optional: with it the locks of a crashed container are free within seconds`;
   return { ...base, level: 'info', message, remedy: installRemedy() };
 }
 

@@ -38,6 +38,9 @@ Each response states how long the lock is held. A program that does not renew
 the lock in time loses it. Elections and scheduled jobs work the same way, at
 /elections and /jobs. GET /openapi.json describes all requests.
 
+If a program that uses a client package dies, its locks pass on after
+--crash-delay, because its last requests may still run.
+
 LEASEHOLD_SIDECAR_TTL sets the default of both TTLs. With a minute or more,
 locks and terms outlast an outage of the API server of 70 % of the TTL.
 

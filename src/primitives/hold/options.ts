@@ -6,7 +6,7 @@ import type { Held } from './held.ts';
 export interface LockOptions {
   /**
    * If the holder dies, the lock stays taken for this long, so that requests which the holder had already sent can
-   * finish. Whole seconds up to an hour, 0 by default. Use the same value in all programs.
+   * finish. It adds to the `crashDelay` of `connect`. Whole seconds up to an hour, 0 by default. Use the same value in all programs.
    */
   readonly lockDelay?: Duration;
 }

@@ -45,11 +45,19 @@ export const sidecar: Rules = {
     shownBy: PROCESSES,
   },
   'sidecar-skips-the-lock-delay': {
-    rule: 'releases its holds after their lock-delay',
+    rule: 'releases its holds after / and their lock-delay',
     without: 'Writes of the ended process can arrive under the next holder.',
     file: 'src/sidecar/claim.ts',
     find: 'this.#crashDelayMs + this.#lockDelayMs',
     replace: 'this.#crashDelayMs',
+    shownBy: PROCESSES,
+  },
+  'sidecar-skips-the-crash-delay': {
+    rule: 'releases its holds after the [crash delay]',
+    without: 'A request of the ended process takes effect under the next holder.',
+    file: 'src/sidecar/claim.ts',
+    find: 'this.#crashDelayMs + this.#lockDelayMs',
+    replace: 'this.#lockDelayMs',
     shownBy: PROCESSES,
   },
   'sidecar-ignores-hold': {

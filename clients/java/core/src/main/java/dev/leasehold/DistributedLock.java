@@ -116,7 +116,8 @@ public final class DistributedLock {
 
     /**
      * Keeps the lock taken for this time after its holder has died, so that the holder's last
-     * requests can end. It takes whole seconds up to an hour; the default is zero.
+     * requests can end. It adds to the sidecar's crash delay, and takes whole seconds up to an
+     * hour; the default is zero.
      */
     public DistributedLock withLockDelay(Duration lockDelay) {
         Durations.requireBetween("lockDelay", lockDelay, Duration.ZERO, Duration.ofHours(1));
