@@ -61,8 +61,30 @@ export const BREAKS: readonly Break[] = [
 
   // Holds, elections and shards
   { step: 'A signal waits for `release()`.' },
-  { step: 'The `atMost` of a lock has a grace period.' },
-  { step: 'Stuck work ends the process.' },
+  {
+    step: 'The `atMost` of a lock has a grace period.',
+    compare: [
+      {
+        programs:
+          /^(lock\.run with atMost|@Locked in an expiring @Locked) (ignores its signal|never ends)/,
+        facts: /^self (emits (released|lost|session-lost|api-trouble)|sends GET (x|outer))\b/,
+      },
+    ],
+  },
+  {
+    step: 'Stuck work ends the process.',
+    compare: [
+      {
+        programs:
+          /^(election\.run|shards\.run|@LeaderOnly( with @Locked)?|@Scheduled with @LeaderOnly) never ends, (in an outage|paused|without its session)/,
+        facts: /^self (emits exiting rises|.* falls)$/,
+      },
+      {
+        programs: /^job\.tryRun never ends/,
+        facts: /^self (emits (exiting|session-lost) rises|.* falls)$/,
+      },
+    ],
+  },
   { step: 'The callback of an election must not return early.', types: [/leader-returned/] },
 
   // Jobs
