@@ -1,6 +1,5 @@
 import { invalid } from './errors.ts';
 import { printable } from './printable.ts';
-import { warnOnce } from './warn-once.ts';
 
 /**
  * Removes what a file, a Secret or a paste adds to a name by accident: line breaks, byte order marks, zero-width
@@ -23,15 +22,5 @@ export function checkNameEnds(name: unknown): void {
     : 'ends with a line break';
   throw invalid(
     `the name ${printable(JSON.stringify(name))} ${problem}: trim it. If the name is already in use, see docs/reference/locks.md#names`,
-  );
-}
-
-/** Warns once per process, because a program may derive any number of names from the same value. */
-export function warnIfInvisible(name: unknown): void {
-  if (typeof name !== 'string' || visibleName(name) === name) return;
-  warnOnce(
-    'a name has invisible characters',
-    () =>
-      `: ${JSON.stringify(name)} is not the same as ${JSON.stringify(visibleName(name))}, so processes that use one do not coordinate with those that use the other. See docs/reference/locks.md#names`,
   );
 }

@@ -122,6 +122,9 @@ export const BREAKS: readonly Break[] = [
   { step: 'Name the namespace if the token has no such file.' },
   { step: 'In a Pod, commands that show or repair follow the kubeconfig.' },
   { step: 'Ambiguous command lines exit with 64.' },
+  { step: '`exec` and `reserve` have a TTL of 5 minutes.' },
+  { step: '`reserve` exits with 79 if its session expires.' },
+  { step: 'Commands refuse invisible characters.' },
 
   // Commands under a lock
 

@@ -1,14 +1,6 @@
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { printable, shellWord } from '../../cli-runtime/output/escape.ts';
-import { visibleName } from '../../util/invisible-characters.ts';
+import { shellWord } from '../../cli-runtime/output/escape.ts';
 import type { PresentOwners } from './present-owners.ts';
-
-/** Returns a warning if nobody would type the owner as it is stored. */
-export function ownerWarning(owner: string): string | undefined {
-  if (visibleName(owner) === owner && printable(owner) === owner) return undefined;
-  const shell = printable(owner) === owner ? '' : ', which needs bash or zsh';
-  return `warning: the owner has invisible characters, so unreserve matches it only as --owner ${shellWord(owner)}${shell}. Remove them from new reservations`;
-}
 
 /** Suggests no `unreserve` command: after a `reserve` that has timed out, the present owners are other pipelines. */
 export function presentOwnersLines(

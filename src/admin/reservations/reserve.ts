@@ -4,14 +4,14 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { acquire } from '../../primitives/lock/acquire.ts';
 import { abortedError } from '../../primitives/lock/acquisition.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from '../../primitives/lock/context.ts';
-import { heldBy, heldByReservation } from '../../primitives/lock/held-by.ts';
+import { describeHolders, heldBy, heldByReservation } from '../../primitives/lock/held-by.ts';
 import { release } from '../../primitives/lock/release.ts';
 import { tryOnce } from '../../primitives/lock/try-once.ts';
 import { reservedSession } from '../../protocol/edited-reservation.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import { recordIn } from '../../protocol/record.ts';
+import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import {
   byGrantOrder,
   isEndless,
@@ -38,6 +38,8 @@ export interface ReserveRequest {
   readonly isSingleTry?: boolean;
   /** Ends the wait. It has no effect once the conversion has been sent. */
   readonly signal?: AbortSignal | undefined;
+  /** Receives a function that describes the holder for which the call waits, from cached state only. */
+  readonly onStart?: (describeWait: () => string | undefined) => void;
 }
 
 export type ReserveResult =
@@ -45,7 +47,7 @@ export type ReserveResult =
   | { readonly kind: 'created' | 'existing'; readonly reservation: Reservation }
   /** The single try has failed, or the signal has aborted. */
   | { readonly kind: 'taken'; readonly heldBy: string | undefined }
-  /** Somebody has ended this run, or it has stalled for a TTL after its grant. */
+  /** Somebody has ended this run, or its session has expired. */
   | { readonly kind: 'lost' };
 
 /**
@@ -62,10 +64,13 @@ class ReserveCall {
   readonly #request: ReserveRequest;
   readonly #target: LockTarget;
   readonly #cas: CasContext;
-  /** Ends the wait when the owner has the lock by another run, or when somebody has ended this run. */
+  /** Ends the wait when the owner has the lock by another run, or when the session of this run has ended. */
   readonly #obsolete = new AbortController();
   #attempt: Attempt | undefined;
   #hasReportedWait = false;
+  #hasExpired = false;
+  /** The last result of a read that has bypassed the view. */
+  #record: LockRecord | undefined;
 
   constructor(context: LockContext, request: ReserveRequest) {
     const { api, deps } = context;
@@ -81,6 +86,7 @@ class ReserveCall {
   }
 
   async run(): Promise<ReserveResult> {
+    this.#request.onStart?.(() => this.#describeWait());
     try {
       const existing = await this.#findExisting();
       if (existing) return existing;
@@ -88,6 +94,8 @@ class ReserveCall {
       const grant = await this.#acquire();
       if (grant) return (await this.#findExisting(grant.attempt)) ?? (await this.#convert(grant));
       await this.#withdraw();
+      // The API server may still be unreachable, and `unreserve` may have cancelled this run meanwhile.
+      if (this.#hasExpired) return { kind: 'lost' };
       const isLost = this.#obsolete.signal.aborted;
       return (await this.#findExisting()) ?? (isLost ? { kind: 'lost' } : this.#taken());
     } catch (error) {
@@ -100,7 +108,12 @@ class ReserveCall {
   }
 
   #taken(): ReserveResult {
-    return { kind: 'taken', heldBy: heldBy(this.#target) };
+    return { kind: 'taken', heldBy: heldBy(this.#target, { namesRelease: true }) };
+  }
+
+  #describeWait(): string | undefined {
+    const record = recordIn(this.#target.view.state()?.lease) ?? this.#record;
+    return record && describeHolders(record, this.#target, { isWaiting: true, namesRelease: true });
   }
 
   /**
@@ -113,6 +126,7 @@ class ReserveCall {
     const { name, owner, signal } = this.#request;
     for (;;) {
       const record = await readRecord(this.#cas, name.lease);
+      this.#record = record;
       const holders = record?.holders.toSorted(byGrantOrder) ?? [];
       const position = own ? holders.findIndex(({ id }) => id === own.id) : holders.length;
       if (position === -1) return { kind: 'lost' };
@@ -198,12 +212,16 @@ class ReserveCall {
     }
   }
 
-  /** A waiter would queue again with a new session, and so reserve the lock after `unreserve` has ended its run. */
+  /**
+   * A waiter would queue again with a new session, and so reserve the lock after `unreserve` has ended its run. An expiry
+   * ends the run too, because a run that is cut off cannot see its revocation.
+   */
   #onAttempt(attempt: Attempt): void {
     this.#attempt = attempt;
     const { session } = attempt;
     session.signal.addEventListener('abort', () => {
-      if (session.isRevoked || session.isDeleted) this.#obsolete.abort();
+      this.#hasExpired = !session.isRevoked && !session.isDeleted;
+      this.#obsolete.abort();
     });
   }
 

@@ -14,6 +14,7 @@ import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/co
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { checkVisibleName } from '../../cli-runtime/visible-names.ts';
 import { chosenCrashDelay, crashDelayOption, type CrashDelayFlags } from './crash-delay-option.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
 
@@ -138,6 +139,7 @@ export function addElectCommand(program: Command): void {
 
 async function elect(name: string, command: readonly string[], flags: ElectFlags): Promise<number> {
   if (command.length > 0) checkCanStopCommands();
+  checkVisibleName(name);
   const { ttl, leaseDuration, renewDeadline, retryPeriod } = flags;
   const { identity, leaderLabel = false, priority, value, http } = flags;
   const { electionTimes } = await import('../../primitives/election/options.ts');

@@ -19,6 +19,7 @@ import { exitCodeOfError, reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { permitsFailure } from '../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
+import { checkVisibleName } from '../../cli-runtime/visible-names.ts';
 import { chosenCrashDelay, crashDelayOption, type CrashDelayFlags } from './crash-delay-option.ts';
 import { addSignalOptions, signalPolicyOf, type SignalFlags } from './signal-options.ts';
 import { PERMITS_EXIT_CODE, permitsOf } from './permits-option.ts';
@@ -45,6 +46,8 @@ command has ended. Waiting processes get the lock in the order in which they
 came (exceptions: docs/reference/locks.md#order).
 A name can be any text of up to 1,024 characters.
 If the variable CI is neither empty nor 'false', it says for whom it waits.
+Behind a holder that seems dead, it always says how long the wait will take, and
+how to free the lock.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
@@ -68,8 +71,7 @@ When the lock is lost
   It cannot reach processes that left the session (setsid) or run as another
   user (sudo). docs/reference/processes.md#limits lists all such limits. On
   Windows it cannot work, so leasehold exec refuses to start: use WSL.
-  With the default TTL, an API server that stalls for 12 s ends the command. Use
-  '--ttl 5m' for work that must not be interrupted, such as a migration.
+  With the default TTL, the command outlasts an outage of about 3 minutes.
 
 When --timeout passes behind a dead holder
   the command does not run. leasehold stays for up to the holder's TTL and
@@ -90,11 +92,11 @@ In a terminal
   does not renew, so the command is killed after the TTL.
 
 Examples
-  leasehold exec migrations --ttl 5m -- npm run migrate
+  leasehold exec migrations -- npm run migrate
   leasehold exec --try nightly-report -n jobs -- ./report.sh  # or skip
-  leasehold exec --metadata change=CHG-4711 db --ttl 5m -- ./migrate
-  leasehold exec web --ttl 5m --timeout 30m -- sh -c './deploy && ./test'
-  leasehold exec infra --ttl 5m --forward-to command -- terraform apply
+  leasehold exec --metadata change=CHG-4711 db -- ./migrate
+  leasehold exec web --timeout 30m -- sh -c './deploy && ./test'
+  leasehold exec infra --forward-to command -- terraform apply
   leasehold exec load-tests --permits 3 -- ./load-test   # three at a time
   kubectl leasehold exec maintenance -- bash             # an interactive shell
 
@@ -127,7 +129,7 @@ export function addExecCommand(program: Command): void {
     .option(
       '--ttl <duration>',
       'how long the lock stays taken if its holder dies: 2s to 3600s',
-      '15s',
+      '5m',
     )
     .addOption(crashDelayOption())
     .option(
@@ -158,6 +160,7 @@ async function execute(
   flags: ExecFlags,
 ): Promise<number> {
   checkCanStopCommands();
+  checkVisibleName(name);
   const ttlMs = ttlSeconds(flags.ttl, '--ttl') * 1_000;
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
@@ -178,7 +181,7 @@ async function execute(
       }
       const metadata = withProgram(command, flags.metadata);
       const acquiring = acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
-      const held = await (flags.try ? acquiring : messages.during(leasehold, acquiring));
+      const held = await messages.during(leasehold, acquiring);
       if (held) return await runHolding(held, command, guard, signals);
       messages.printTaken(leasehold);
       return EXIT.taken;
@@ -200,6 +203,8 @@ async function execute(
  * Adds the child command's program name to the lock's metadata. Omits the arguments, because they may contain secrets.
  */
 function withProgram([program = '']: readonly string[], given: Metadata = {}): Metadata {
+  // The first word may contain a secret too, if it is `PGPASSWORD=x` or a whole command line in quotes.
+  if (/[\s=]/.test(program)) return given;
   const metadata = { ...given, command: given.command ?? basename(program) };
   try {
     formatMetadata(metadata);

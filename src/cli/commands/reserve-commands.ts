@@ -27,8 +27,7 @@ Examples
 const UNRESERVE_MANUAL = `
 Passes the lock to the next waiter, and removes the owner's runs of
 'leasehold reserve' from the queue. Five seconds later, it deletes their
-sessions and exits. A run that is cut off from the API server may queue again,
-so stop it first.
+sessions and exits.
 
 It also succeeds if the owner has no reservation, and then names the lock's
 other owners. It never releases their holds, or that of a program such as
@@ -50,7 +49,7 @@ const RESERVE_CODES = plainExitCodesHelp([
   UNUSABLE,
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
-  ['79', 'the request was cancelled, or lost the lock before it was reserved'],
+  ['79', 'the request was cancelled, or its session expired, as in an outage'],
   ['128+n', 'signal n ended the wait'],
 ]);
 
@@ -70,8 +69,8 @@ export function addReserveCommands(program: Command): void {
     )
     .option(
       '--ttl <duration>',
-      'how long this command stays in the queue if it is killed: 2s to 3600s; no limit for the reservation',
-      '15s',
+      'how long this command stays in the queue if it is killed or cut off: 2s to 3600s; no limit for the reservation',
+      '5m',
     );
   addClusterOptions(reserve)
     .addHelpText('after', RESERVE_MANUAL + RESERVE_CODES)

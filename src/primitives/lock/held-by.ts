@@ -11,16 +11,20 @@ import { terminatingText } from '../../protocol/terminating.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
 
-/**
- * Describes who holds the lock and for how long, from cached state only.
- *
- * @param isWaiting - whether the caller keeps waiting, and so takes over from a dead holder
- */
-export function heldBy(target: LockTarget, isWaiting = false): string | undefined {
+/** What to say about a holder that seems dead. */
+interface SilenceAdvice {
+  /** Whether the caller keeps waiting, and so takes over from that holder. */
+  readonly isWaiting?: boolean;
+  /** Whether to name the command that frees the lock. It is for the users of commands, whose TTL is long. */
+  readonly namesRelease?: boolean;
+}
+
+/** Describes who holds the lock and for how long, from cached state only. */
+export function heldBy(target: LockTarget, advice: SilenceAdvice = {}): string | undefined {
   const record = recordIn(target.view.state()?.lease);
   if (record?.isTerminating) return terminatingText(record.lease);
   return (
-    record && (describeTooFewPermits(record, target) ?? describeHolders(record, target, isWaiting))
+    record && (describeTooFewPermits(record, target) ?? describeHolders(record, target, advice))
   );
 }
 
@@ -54,7 +58,7 @@ export function describeTooFewPermits(
 export function describeHolders(
   { holders, queue, resized }: LockRecord,
   { context, name, view }: LockTarget,
-  isWaiting = false,
+  { isWaiting = false, namesRelease = false }: SilenceAdvice = {},
 ): string | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
@@ -77,7 +81,11 @@ export function describeHolders(
       const takeover = isWaiting
         ? `unless it renews, it loses the lock in ${String(Math.ceil(deaths.freeInMs(silent) / 1_000))} s`
         : `taking over needs a wait of more than ${spanText(silent.ttl * 1_000 + lockDelayOf(silent))}`;
-      return `held by ${who}, which seems dead,${span}${more}; ${takeover}`;
+      const remedy =
+        namesRelease && holder.kind === 'process'
+          ? `; if it has exited and has no writes in flight, run: leasehold release ${name.lease} --force --attempt ${silent.id} -n ${context.api.namespace}`
+          : '';
+      return `held by ${who}, which seems dead,${span}${more}; ${takeover}${remedy}`;
     }
   }
 }

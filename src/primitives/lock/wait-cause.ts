@@ -14,7 +14,8 @@ export interface WaitCause {
 /** Explains why the lock is not granted, from cached state only. Returns undefined if no cause is known. */
 export function waitCause(target: LockTarget): WaitCause | undefined {
   const record = recordIn(target.view.state()?.lease);
-  const [whileWaiting, afterGivingUp] = [heldBy(target, true), heldBy(target)];
+  const whileWaiting = heldBy(target, { isWaiting: true, namesRelease: true });
+  const afterGivingUp = heldBy(target, { namesRelease: true });
   if (!record || whileWaiting === undefined || afterGivingUp === undefined) return undefined;
   const { deaths } = target.context;
   const key = JSON.stringify([

@@ -39,7 +39,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'GitLab, Kubernetes executor': {
     system: GITLAB_KUBERNETES,
     cleanupMs: 4_000,
-    lastStep: 'leasehold exec web --ttl 5m -- true',
+    lastStep: 'leasehold exec web -- true',
   },
   Jenkins: { system: JENKINS, cleanupMs: 20_000 },
   Buildkite: { system: buildkite(), cleanupMs: 4_000 },
@@ -113,7 +113,7 @@ describe('with the command of the table', () => {
   });
 
   test('on Buildkite, which kills only leasehold, a longer cleanup is killed before the lock expires', async () => {
-    const script = stepOn('Buildkite', UPGRADE).replace('--ttl 5m', '--ttl 20s');
+    const script = stepOn('Buildkite', UPGRADE).replace('--timeout', '--ttl 20s --timeout');
     const { next } = await expectKilledCleanup(buildkite(), script);
     expect(await next.finished).toMatchObject({ output: 'next\n' });
   });
@@ -142,7 +142,7 @@ describe('with the real Helm and the command of the table', () => {
 
   test("a rollback outlasts Jenkins' repeated SIGTERM", async () => {
     const { runner } = await cancelRealUpgrade('Jenkins', JENKINS);
-    const next = runner.start('leasehold exec web --ttl 5m -- helm status web -o json');
+    const next = runner.start('leasehold exec web -- helm status web -o json');
     await runner.untilWaiters('web', 1);
     await completeHook(fixture(), 'pre-rollback');
     expect(JSON.parse((await next.finished).output)).toMatchObject({
@@ -202,7 +202,7 @@ describe('a run that is cancelled on GitHub Actions while it waits', () => {
 
 test("on GitLab, the shell's exec skips the later lines of the script without an error", async () => {
   const job = new Job(await createRunner(fixture(), {}));
-  const script = 'exec leasehold exec web --ttl 5m -- echo first\necho second';
+  const script = 'exec leasehold exec web -- echo first\necho second';
   const { program } = await GITLAB_SHELL.start(job, script);
   expect(await program.finished).toMatchObject({ code: 0, output: 'first\n' });
 });

@@ -56,7 +56,7 @@ record('started');
     finish: () => runner.write('finish', ''),
     async queueNextRun(lock) {
       const check = `${printIfAliveCommand(await started())}; echo next`;
-      const next = runner.start(`leasehold exec ${lock} --ttl 5m -- sh -c "${check}"`);
+      const next = runner.start(`leasehold exec ${lock} -- sh -c "${check}"`);
       await runner.untilWaiters(lock, 1);
       return next;
     },

@@ -25,7 +25,7 @@ interface Workflow {
 
 const fixture = useFixture();
 const { deploy } = (load(codeBlockWith(GUIDE, 'runs-on:')) as Workflow).jobs;
-const NEXT_RUN = 'leasehold exec prod --ttl 5m -- helm status web -o json';
+const NEXT_RUN = 'leasehold exec prod -- helm status web -o json';
 
 /** Runs the steps before `Reserve`. The test's own leasehold and kubeconfig are hidden from the workflow. */
 async function setUpJob() {

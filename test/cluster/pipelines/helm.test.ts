@@ -19,7 +19,7 @@ function testUpgrades(helm: () => Promise<string>, command: string): void {
     const [, id] = await upgrade.printed(/daemon (\d+)\n/);
     await untilHook(fixture(), 'post-upgrade');
     expect(await deployedRevision(fixture())).toBe('2');
-    const next = runner.start('leasehold exec web --ttl 5m -- helm status web -o json');
+    const next = runner.start('leasehold exec web -- helm status web -o json');
     await expect.poll(() => fixture().waiters('web')).toBe(1);
 
     upgrade.child.kill('SIGTERM');

@@ -31,14 +31,14 @@ test.each(['--timeout 30m', '--try'])(
     const runner = await killHolder(`${String(TTL_SECONDS)}s`);
     await expect.poll(overdueSeconds, { interval: 2_000 }).toBeGreaterThan(TTL_SECONDS + 1);
     const start = performance.now();
-    expect(await runner.run(`leasehold exec web --ttl 5m ${flag} -- echo next`)).toBe('next\n');
+    expect(await runner.run(`leasehold exec web ${flag} -- echo next`)).toBe('next\n');
     expect(performance.now() - start).toBeGreaterThanOrEqual(TTL_SECONDS * 1_000);
   },
 );
 
 test('soon after a holder was killed, --try exits with 75 until release --force frees the lock', async () => {
   const runner = await killHolder('1h');
-  const attempt = 'leasehold exec web --ttl 5m --try -- echo next';
+  const attempt = 'leasehold exec web --try -- echo next';
   expect(await runner.start(attempt).finished).toMatchObject({ code: 75 });
   await runner.run('leasehold release web --force --yes');
   expect(await runner.run(attempt)).toBe('next\n');

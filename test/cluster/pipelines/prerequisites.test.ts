@@ -16,7 +16,7 @@ test("the guide's directory runs exec on a machine without Node", async () => {
   await runner.run('sh -e build.sh');
   const copy = join(runner.directory, 'elsewhere');
   await rename(join(runner.directory, 'leasehold'), copy);
-  const line = `env PATH='${copy}/bin' leasehold exec web --ttl 5m -- /bin/echo deployed`;
+  const line = `env PATH='${copy}/bin' leasehold exec web -- /bin/echo deployed`;
   expect(await runner.run(line)).toBe('deployed\n');
 });
 

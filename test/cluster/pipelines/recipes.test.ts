@@ -47,7 +47,7 @@ needs(JQ).describe('the expiry', () => {
   test('succeeds if the lock is free, and leaves the hold of a program alone', async () => {
     const runner = await runnerWith(SCRIPTS);
     await runner.run('bash expire-now.sh');
-    const holder = runner.start(`leasehold exec staging --ttl 5m -- sh -c 'echo up; read line'`);
+    const holder = runner.start(`leasehold exec staging -- sh -c 'echo up; read line'`);
     await holder.printed(/up/);
     await runner.run('bash expire-now.sh');
     expect(await holder.goOn()).toMatchObject({ code: 0 });

@@ -1,6 +1,13 @@
 // @module-tag long
 import { describe, expect, test } from 'vitest';
 import { MAIN, Program, type Finished } from '../../../harness/process/program.ts';
+import { reservationIdentity } from '../../../src/admin/reservations/identity.ts';
+import { reserve as reserveLock } from '../../../src/admin/reservations/reserve.ts';
+import { ClientCore } from '../../../src/client/client-core.ts';
+import { openCluster } from '../../../src/kube/cluster.ts';
+import { Principal } from '../../../src/kube/principal.ts';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { productionDeps } from '../../../src/util/deps.ts';
 import { useFixture } from '../../support/fixture.ts';
 
 const fixture = useFixture();
@@ -22,40 +29,71 @@ function adviceIn(text: string, pattern: RegExp): string {
 const unreserveWith = (owner: string): Promise<Finished> =>
   paste(`unreserve prod ${owner} -n ${fixture().namespace}`);
 
-test.each(['reserve', 'unreserve'])('%s warns about a lock name with a line end', async (verb) => {
-  const { code, errors } = await fixture().run(verb, 'prod\r', '--owner', 'run-7');
-  expect(code).toBe(0);
-  expect(errors).toContain(String.raw`invisible characters: "prod\r" is not the same as "prod"`);
+test.each([
+  ['exec', '--', 'true'],
+  ['elect', '--', 'true'],
+  ['reserve', '--owner', 'run-7'],
+])('%s refuses a name with invisible characters', async (verb, ...rest) => {
+  for (const name of ['prod\r', ' prod', 'pr\u200bod']) {
+    const { code, errors } = await fixture().run(verb, name, ...rest);
+    expect(code).toBe(64);
+    expect(errors).toMatch(/^leasehold: the name \$?'.*' has invisible characters/);
+  }
 });
 
 test.each([
-  ['run-7\r', String.raw`$'run-7\015', which needs bash or zsh.`],
-  ['run\t7', String.raw`$'run\0117', which needs bash or zsh.`],
-  ['run-7 ', "'run-7 '."],
-])('reserve warns about the owner %j, and prints its spelling', async (owner, spelling) => {
+  ['run-7\r', String.raw`$'run-7\015'`],
+  ['run\t7', String.raw`$'run\0117'`],
+  ['run-7 ', "'run-7 '"],
+])('reserve refuses the owner %j, and prints its spelling', async (owner, spelling) => {
   const { errors, ...rest } = await reserve(owner);
-  expect(rest).toMatchObject({ code: 0, output: expect.stringMatching(/^\d+\n$/) as string });
-  expect(errors).toContain(`so unreserve matches it only as --owner ${spelling}`);
+  expect(rest).toMatchObject({ code: 64, output: '' });
+  expect(errors).toContain(`the owner ${spelling} has invisible characters`);
+});
+
+/** Makes a reservation without the checks of the command. */
+async function storeReservation(lock: string, owner: string): Promise<void> {
+  const { cluster, namespace } = fixture();
+  const { transport, clock } = await openCluster({ kubeconfig: cluster.kubeconfigPath });
+  const identity = reservationIdentity(owner, undefined);
+  const settings = { namespace, identity, ttl: 300, principal: new Principal(undefined) };
+  const deps = productionDeps(clock, () => undefined);
+  const client = new ClientCore(transport, deps, settings, () => undefined);
+  await reserveLock(client.context, { name: leaseName(lock), owner });
+  await client.close();
+}
+
+test('unreserve ends a stored reservation whose name and owner have invisible characters', async () => {
+  await storeReservation('prod\r', 'bob\r');
+  const { lease } = leaseName('prod\r');
+  expect(await fixture().lease(lease)).toBeDefined();
+  expect(await fixture().run('unreserve', 'prod\r', '--owner', 'bob\r')).toMatchObject({ code: 0 });
+  expect(await fixture().lease(lease)).toBeUndefined();
+});
+
+test('unreserve shows the invisible characters of a name that it does not find', async () => {
+  const { errors } = await fixture().run('unreserve', 'prod ', '--owner', 'bob');
+  expect(errors).toContain("bob has not reserved lock 'prod ' in");
 });
 
 test.each([
   ['Alice@Example.com', 'alice@example.com'],
   ['run-7 ', 'run-7'],
 ])('unreserve names the owner %j if it is given %j', async (stored, typed) => {
-  await reserve(stored);
+  await storeReservation('prod', stored);
   const { errors, ...rest } = await fixture().run('unreserve', 'prod', '--owner', typed);
   expect(rest).toMatchObject({ code: 0, output: '' });
   await unreserveWith(adviceIn(errors, /reserved with (--owner .*)/));
   expect(await fixture().lease('prod')).toBeUndefined();
 });
 
-test('unreserve names a waiting owner, and states the limit of its removal', async () => {
+test('unreserve names a waiting owner, and cancels its run', async () => {
   await reserve('alice');
   const waiter = fixture().start('reserve', 'prod', '--owner', 'Bob');
   await waiter.printedToStderr(/waiting for it/);
   const missed = await fixture().run('unreserve', 'prod', '--owner', 'bob');
   const { errors } = await unreserveWith(adviceIn(missed.errors, /waiting with (--owner .*)/));
-  expect(errors).toMatch(/removed Bob from the queue of lock prod\. .* may queue again/);
+  expect(errors).toContain('removed Bob from the queue of lock prod');
   expect(await waiter.finished).toMatchObject({ code: 79 });
 });
 

@@ -116,7 +116,8 @@ test('after an unknown outcome, the advised command ends the reservation', LONG,
 test.for([
   [['reserve', '--owner', ''], 'check that the variable is set'],
   [['unreserve', '--owner', ' '], 'check that the variable is set'],
-  [['reserve', '--owner', '--try'], 'check that the variable is set'],
+  [['reserve', '--owner', '--try'], 'check that it is set'],
+  [['reserve', '--owner=--try'], 'check that the variable is set'],
   [['reserve', '--owner', 'a'.repeat(245)], 'at most 244 characters'],
   [['reserve', '--owner', 'a', '--permits', '0'], '--permits'],
 ] as const)('a wrong flag is a usage error (%#)', LONG, async ([[command, ...flags], message]) => {

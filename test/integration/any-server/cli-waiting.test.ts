@@ -60,3 +60,61 @@ test('exec --try names a reservation as reserve --try does', async () => {
     expect(errors).toMatch(message);
   }
 });
+
+/** Starts a command outside CI and, unlike the fixture, with its default TTL. */
+function withDefaults(line: string, ...words: readonly string[]): Program {
+  const { namespace, environment } = fixture();
+  return Program.start(['-n', namespace, ...line.split(' '), ...words], environment);
+}
+
+test('exec and reserve have a TTL of 5 minutes', async () => {
+  const first = withDefaults('exec web -- sh -c', 'echo up; read line');
+  await first.printed(/up/);
+  const second = withDefaults('reserve web --owner bob');
+  await second.printedToStderr(/waiting for it/);
+  const { annotations } = (await fixture().mustLease('web')).metadata;
+  expect(JSON.stringify(annotations).match(/\bttl=\d+/g)).toEqual(['ttl=300', 'ttl=300']);
+  await first.goOn();
+  await second.finished;
+});
+
+test('behind a killed holder, commands print the length of the wait, and a command that ends it', async () => {
+  await (await holder()).program.killAll();
+  const waiters = [withDefaults('exec web -- true')];
+  await expect.poll(() => fixture().waiters('web')).toBe(1);
+  waiters.push(withDefaults('reserve web --owner bob'));
+  const advice = /seems dead.* loses the lock in \d+ s; .* leasehold (release .*)\n/;
+  const matches = await Promise.all(waiters.map((waiter) => waiter.printedToStderr(advice)));
+  const [command = '', other] = matches.map(([, text]) => text);
+  expect(other).toBe(command);
+  for (const line of ['exec web --try -- true', 'reserve web --owner eve --try']) {
+    const { code, errors } = await withDefaults(line).finished;
+    expect(code).toBe(75);
+    expect(errors).toContain(command);
+  }
+  expect(await Program.start([...command.split(' '), '--yes'], {}).finished).toMatchObject({
+    code: 0,
+  });
+  for (const { finished } of waiters) {
+    const { code, errors } = await finished;
+    expect(code).toBe(0);
+    expect(errors.match(/seems dead/g)).toHaveLength(1);
+  }
+});
+
+test.each([
+  [['/usr/bin/psql', '-phunter2'], true],
+  [['PGPASSWORD=hunter2', 'psql'], false],
+  [['psql -phunter2 shop'], false],
+])(
+  'for the command %j, exec stores no password, and stores the program: %s',
+  async (words, isStored) => {
+    await fixture().run('reserve', 'web', '--owner', 'alice');
+    const waiter = fixture().start('exec', 'web', '--', ...words);
+    await expect.poll(() => fixture().waiters('web')).toBe(1);
+    const stored = JSON.stringify(await fixture().mustLease('web'));
+    expect(stored).not.toContain('hunter2');
+    expect(stored.includes('psql')).toBe(isStored);
+    await waiter.end();
+  },
+);

@@ -162,13 +162,17 @@ describe('reserve', () => {
     await world.closeAll(world.c);
   });
 
-  it('keeps waiting through an outage that ends its session', async () => {
+  it.each([
+    [3, 'created'],
+    [5, 'lost'],
+  ])('with a TTL of 5 minutes, an outage of %i minutes ends in "%s"', async (minutes, kind) => {
     await reserve('alice');
-    const { process, result } = start('bob');
+    const process = world.process('bob', { isReservation: true, ttl: 300 });
+    const result = runReserve(process, 'x', { owner: 'bob' });
     await world.time.advance(1_000);
-    await world.outage(process, 3 * TTL);
+    await world.outage(process, minutes * MINUTE);
     await unreserve('alice');
-    expect(await world.time.settled(result, 2 * MINUTE)).toMatchObject({ kind: 'created' });
+    expect(await world.time.settled(result, 2 * MINUTE)).toMatchObject({ kind });
   });
 
   it('fails before its wait if a policy would reject the conversion', async () => {
@@ -277,20 +281,17 @@ describe('unreserve', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('must be repeated for a run that was cut off, because that run queues again', async () => {
+  it.each([TTL, 10 * MINUTE])('ends a run that is cut off for %i ms', async (outage) => {
     await reserve('alice');
-    const { process } = start('bob');
+    const { process, result } = start('bob');
     await world.time.advance(1_000);
     process.host.cut = true;
     expect(await unreserve('bob')).toBe('cancelled');
-    await world.time.advance(TTL);
-    process.host.cut = false;
-    await world.time.advance(MINUTE);
-    expect(world.queue('x')).toHaveLength(1);
-    process.crash();
-    expect(await unreserve('bob')).toBe('cancelled');
     await unreserve('alice');
-    expect(world.holders('x')).toEqual([]);
+    world.time.schedule(outage, () => (process.host.cut = false));
+    expect(await world.time.settled(result, 2 * MINUTE)).toEqual({ kind: 'lost' });
+    await world.time.advance(outage);
+    expect(world.store.names()).toEqual([]);
   });
 
   it('finishes the work of a run that failed after its revocation', async () => {

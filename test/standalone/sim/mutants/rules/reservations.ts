@@ -33,8 +33,8 @@ export const reservations: Rules = {
     rule: 'it fails instead of queueing again',
     without: 'A pipeline reserves the lock after its last step has run `unreserve`.',
     file: 'src/admin/reservations/reserve.ts',
-    find: 'session.isRevoked || session.isDeleted',
-    replace: 'false',
+    find: "session.signal.addEventListener('abort',",
+    replace: "new AbortController().signal.addEventListener('abort',",
     shownBy,
   },
   'each-run-converts': {
