@@ -234,7 +234,7 @@ func checkAccount(t *testing.T, start backend, program program, fault, step stri
 	}
 }
 
-func TestDurationWithoutAUnitCausesOneWarning(t *testing.T) {
+func TestDurationWithoutAUnitIsRejectedExceptForAWait(t *testing.T) {
 	lock := func(option func(time.Duration) leasehold.LockOption) func(*leasehold.Client, string, time.Duration) error {
 		return func(c *leasehold.Client, name string, d time.Duration) error {
 			return c.Lock(name).Run(context.Background(), nothing, option(d))
@@ -251,22 +251,22 @@ func TestDurationWithoutAUnitCausesOneWarning(t *testing.T) {
 		use    func(*leasehold.Client, string, time.Duration) error
 	}{
 		{"wait", nil, lock(leasehold.WithWait)},
-		{"lockDelay", nil, lock(leasehold.WithLockDelay)},
+		{"lockDelay", leasehold.ErrInvalid, lock(leasehold.WithLockDelay)},
 		{"hold", leasehold.ErrInvalid, lock(leasehold.WithHold)},
 		{"atMost", leasehold.ErrInvalid, lock(leasehold.WithAtMost)},
 		{"every", leasehold.ErrInvalid, func(c *leasehold.Client, n string, d time.Duration) error { return job(c, n, d, time.Hour, 0) }},
 		{"atMost", leasehold.ErrInvalid, func(c *leasehold.Client, n string, d time.Duration) error { return job(c, n, time.Hour, d, 0) }},
-		{"atLeast", nil, func(c *leasehold.Client, n string, d time.Duration) error { return job(c, n, time.Hour, time.Hour, d) }},
+		{"atLeast", leasehold.ErrInvalid, func(c *leasehold.Client, n string, d time.Duration) error { return job(c, n, time.Hour, time.Hour, d) }},
 	} {
 		for backendName, start := range backends {
 			t.Run(backendName+"/"+row.option, func(t *testing.T) {
-				var log strings.Builder
-				client, _ := start(t, leasehold.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+				client, _ := start(t)
 				check(t, row.use(client, "go-"+rand.Text(), 5*time.Minute))
-				wantError(t, row.use(client, "go-"+rand.Text(), 300), row.want)
 				wantError(t, row.use(client, "go-"+rand.Text(), 300_000), row.want)
-				if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, row.option+" is 300ns") {
-					t.Errorf("got the log %q", got)
+				err := row.use(client, "go-"+rand.Text(), 300)
+				wantError(t, err, row.want)
+				if err != nil && !strings.Contains(err.Error(), row.option+" is 300ns") {
+					t.Errorf("the error %q does not name the option", err)
 				}
 			})
 		}

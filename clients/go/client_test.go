@@ -83,21 +83,6 @@ func TestResponseOfAnotherServerIsNoGrant(t *testing.T) {
 	}
 }
 
-func TestDurationWithoutAUnitIsRejectedExceptForAWait(t *testing.T) {
-	url, requests := stubSidecar(t, "1")
-	client, err := leasehold.New(leasehold.WithURL(url))
-	check(t, err)
-	for _, option := range []leasehold.LockOption{leasehold.WithLockDelay(30), leasehold.WithHold(30), leasehold.WithAtMost(30)} {
-		wantError(t, client.Lock("a").Run(t.Context(), nothing, option), leasehold.ErrInvalid)
-	}
-	_, err = client.Job("a", leasehold.Every(time.Hour), time.Minute, leasehold.WithAtLeast(30)).TryRun(t.Context(), nil)
-	wantError(t, err, leasehold.ErrInvalid)
-	if got := requests(); len(got) > 0 {
-		t.Errorf("got requests %q, want none", got)
-	}
-	check(t, client.Lock("a").Run(t.Context(), nothing, leasehold.WithWait(30), leasehold.WithLockDelay(0)))
-}
-
 func TestFailedRunStoresTheTypeOfItsErrorButNotItsText(t *testing.T) {
 	stored := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

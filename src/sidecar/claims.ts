@@ -127,8 +127,10 @@ export class Claims {
   /** Like {@link release}, for work that has crashed. Returns before the delayed release. */
   async releaseAfterCrash(id: string, lock: string): Promise<LeaseholdError | undefined> {
     if (!this.#claims.has(id)) return this.release(id, lock);
-    this.get(id, lock).onCrashed(RELEASED);
-    return undefined;
+    const claim = this.get(id, lock);
+    claim.onCrashed(RELEASED);
+    const reason = reasonOf(claim.over);
+    return reason !== RELEASED && isLeaseholdError(reason) ? reason : undefined;
   }
 
   /** Counts the acquisitions that client programs hold or wait for. */

@@ -130,18 +130,18 @@ describe.concurrent('a deposit in bash', () => {
   });
 
   it.for([
-    ['--wait', [64], 'usage'],
-    ['--hold', [70], 'hold'],
-    ['--lockDelay', [70], 'lockDelay'],
-    // The lock expires under the command, or already before the sidecar responds.
-    ['--atMost', [79, 70], 'For seconds, write --atMost 30s'],
-    ['--atLeast', [0], 'For seconds, write --atLeast 30s'],
-  ] as const)('reports %s 30, which has no unit', async ([option, codes, message]) => {
-    const work = option === '--atMost' ? 'sleep 600' : 'true';
-    const { finished } = bash(`leasehold_run --wait 0s ${option} 30 ${unique('unit')} ${work}`);
-    const result = await finished;
-    expect(result.errors).toContain(message);
-    expect(codes).toContain(result.code);
+    ['--wait', 64, 'usage'],
+    ['--hold', 70, 'hold is "3600": give a duration with a unit'],
+    ['--lockDelay', 70, 'lockDelay is "3600"'],
+    ['--atMost', 70, 'atMost is "3600"'],
+    ['--atLeast', 70, 'atLeast is "3600"'],
+  ] as const)('rejects %s 3600, which has no unit', async ([option, code, message]) => {
+    const { finished } = bash(`leasehold_run --wait 0s ${option} 3600 ${unique('unit')} echo ran`);
+    expect(await finished).toMatchObject({
+      code,
+      output: '',
+      errors: expect.stringContaining(message) as string,
+    });
   });
 });
 

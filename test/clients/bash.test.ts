@@ -87,15 +87,6 @@ describe.concurrent('leasehold_run in bash', () => {
     expect((await finished).code).toBe(0);
   });
 
-  it('runs nothing if a duration lacks its unit', async () => {
-    const { finished } = runInBash(sidecar.url, '--atMost', '3600', 'no-unit', 'echo', 'ran');
-    expect(await finished).toMatchObject({
-      code: 70,
-      output: '',
-      errors: expect.stringContaining('atMost is "3600": give a duration with a unit') as string,
-    });
-  });
-
   it('exits with 79 if the command ends between a release by force and the next renewal', async () => {
     using proxy = await FaultProxy.start(sidecar.url);
     // No renewal tells the client of the loss, and the response to its first release is lost too.

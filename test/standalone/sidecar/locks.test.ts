@@ -60,6 +60,15 @@ describe('a DELETE request to the sidecar', () => {
     },
   );
 
+  test.each([
+    ['3s', {}],
+    ['4s', { 'leasehold-lost': 'EXPIRED' }],
+  ])('of work that has crashed after %s reports only an earlier loss', async (time, headers) => {
+    await a.request(`POST /locks/x?id=${ID}&hold=4s`);
+    await cluster.advance(time);
+    expect(await headersOfRelease('/locks/x', '?outcome=crashed')).toEqual(headers);
+  });
+
   test('reports no loss for a held lock, also if it is repeated', async () => {
     await a.request(`POST /locks/x?id=${ID}`);
     expect(await headersOfRelease('/locks/x')).toEqual({});
@@ -67,9 +76,9 @@ describe('a DELETE request to the sidecar', () => {
   });
 });
 
-async function headersOfRelease(base: string): Promise<unknown> {
+async function headersOfRelease(base: string, query = ''): Promise<unknown> {
   const context = { arrivedAt: a.now, gone: new AbortController().signal };
-  const response = a.sidecar.handle(readRequest('DELETE', `${base}/${ID}`, ''), context);
+  const response = a.sidecar.handle(readRequest('DELETE', `${base}/${ID}${query}`, ''), context);
   return (await cluster.settled(Promise.resolve(response))).headers;
 }
 

@@ -22,8 +22,8 @@ import net.javacrumbs.shedlock.support.LockException;
  * transaction of its thread has completed.
  *
  * <p>{@code lockAtLeastFor} is stored in the cluster, so it outlasts the Pod. The lock of a crashed
- * process is free at once, or after a {@code lockAtMostFor} of less than 30 seconds. A task whose
- * renewals fail loses its lock early: the thread that took the lock is then interrupted.
+ * process is free after the crash delay, or after a {@code lockAtMostFor} of less than 30 seconds. A
+ * task whose renewals fail loses its lock early: the thread that took the lock is then interrupted.
  */
 public final class LeaseholdLockProvider implements ExtensibleLockProvider {
     private static final Duration MIN_RENEWAL_TIMEOUT = Duration.ofSeconds(1);
