@@ -22,7 +22,13 @@ export type {
 } from './primitives/hold/options.ts';
 export type { LockAll } from './primitives/hold/lock-all.ts';
 export type { HeldAll } from './primitives/hold/held-all.ts';
-export type { Status, StatusEntry, StatusOptions } from './protocol/status.ts';
+export type {
+  JobRunStatus,
+  JobStatus,
+  Status,
+  StatusEntry,
+  StatusOptions,
+} from './protocol/status.ts';
 export type { LockServer } from './lock-server/client/lock-server.ts';
 export type { Election } from './primitives/election/election.ts';
 export type {
@@ -36,7 +42,12 @@ export type { Candidate } from './protocol/candidates.ts';
 export type { ScheduledJob } from './primitives/schedule/job.ts';
 export type { JobOptions } from './primitives/schedule/options.ts';
 export type { ScheduledRun } from './primitives/schedule/live-run.ts';
-export type { PauseOptions, RunOptions, RunResult } from './primitives/schedule/job.ts';
+export type {
+  PauseOptions,
+  RunOptions,
+  RunResult,
+  TriggerOptions,
+} from './primitives/schedule/job.ts';
 export type { Shards, ShardsOptions, ShardsRunOptions } from './primitives/shards/shards.ts';
 export type { ShardWork, OwnedShard } from './primitives/shards/shard-worker.ts';
 export type { Group, JoinOptions, ObserveOptions } from './primitives/group/group.ts';

@@ -20,7 +20,11 @@ import type {
   TryPermitOptions,
 } from '../primitives/hold/options.ts';
 import { Semaphore } from '../primitives/hold/semaphore.ts';
-import { ScheduledJob, type PauseOptions } from '../primitives/schedule/job.ts';
+import {
+  ScheduledJob,
+  type PauseOptions,
+  type TriggerOptions,
+} from '../primitives/schedule/job.ts';
 import type { JobOptions } from '../primitives/schedule/options.ts';
 import { Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
 import type { WaitOptions } from '../primitives/state/deadline.ts';
@@ -60,6 +64,7 @@ const TRY_PERMITS: OptionTypes<TryPermitOptions> = {
 const PERMITS: OptionTypes<PermitOptions> = { ...TRY_PERMITS, timeout: true, detectDeadlock: true };
 const RELEASE: OptionTypes<ReleaseRequest> = { reason: 'string' };
 const PAUSE: OptionTypes<PauseOptions> = { signal: 'signal', reason: 'string' };
+const TRIGGER: OptionTypes<TriggerOptions> = { signal: 'signal', tick: true };
 const JOIN: OptionTypes<JoinOptions> = { metadata: true, signal: 'signal' };
 const STAND: OptionTypes<StandOptions> = { signal: 'signal', value: true };
 const LOCK: OptionTypes<LockOptions> = { lockDelay: true };
@@ -204,7 +209,7 @@ const PRIMITIVES = new Map([
     tryRun: running('tryRun', 'signal', SIGNAL),
     pause: { options: PAUSE, usage: 'await pause({ reason })' },
     resume: { options: SIGNAL, usage: 'await resume()' },
-    trigger: { options: SIGNAL, usage: 'await trigger()' },
+    trigger: { options: TRIGGER, usage: 'await trigger({ tick })' },
   }),
   methodsOf(Shards, 'shards', { run: running('run', 'signal', SIGNAL) }),
   methodsOf(Group, 'a group', {

@@ -1,6 +1,12 @@
 import { unlessThrown } from '../util/errors.ts';
 import { MAX_START_DELAY_MS, nextTry } from '../protocol/pending-run.ts';
-import { isComplete, isPaused, type ScheduleRecord } from '../protocol/schedule.ts';
+import {
+  isComplete,
+  isPaused,
+  tickOf,
+  type LastRun,
+  type ScheduleRecord,
+} from '../protocol/schedule.ts';
 import { currentPlan } from '../protocol/schedule-change.ts';
 import { endOfLatestRun } from '../protocol/schedule-losses.ts';
 import { ticksOf } from '../protocol/ticks.ts';
@@ -67,16 +73,27 @@ function dueTick(job: Job): number | undefined {
  * Returns the end time of the first run in the current series of failures. All tries of a tick count as one failure. If
  * only one tick has failed and can still be retried, returns the deadline for that retry instead.
  */
-function failedSince({ plan, run, last, earlier, pausing }: Job): number | undefined {
-  if (!plan || !last) return undefined;
-  const runs = [last, ...earlier];
-  const good = runs.findIndex(isComplete);
-  const first = runs.slice(0, good === -1 ? undefined : good).at(-1);
-  if (!first) return undefined;
+function failedSince(job: Job): number | undefined {
+  const { plan, run, last, pausing } = job;
+  const first = openFailures(job).at(-1);
+  if (!plan || !last || !first) return undefined;
   // If only one tick has failed, the job does not count as failing while that tick can still be retried.
-  if (first.tick === run?.tick) return undefined;
-  const again = first.tick === last.tick && nextTry({ run: undefined, last, pausing }, plan);
+  if (run && tickOf(first) === tickOf(run)) return undefined;
+  const again = tickOf(first) === tickOf(last) && nextTry({ run: undefined, last, pausing }, plan);
   return again ? again.until : (first.ended ?? first.began);
+}
+
+/** The incomplete runs since the last complete one, the latest first. A complete repeat settles only its own tick. */
+export function openFailures({ last, earlier }: Pick<Job, 'last' | 'earlier'>): LastRun[] {
+  const settled = new Set<number>();
+  const failures: LastRun[] = [];
+  for (const run of last ? [last, ...earlier] : []) {
+    if (isComplete(run)) {
+      if (run.repeats === undefined) break;
+      settled.add(run.repeats);
+    } else if (!settled.has(tickOf(run))) failures.push(run);
+  }
+  return failures;
 }
 
 /** The time after which a run without an outcome has evidently lost its process, and can no longer be retried. */

@@ -1,11 +1,24 @@
-import { isPaused } from '../protocol/schedule.ts';
+import {
+  isPaused,
+  scheduledTickOf,
+  type LastRun,
+  type MissedTicks,
+  type RunEntry,
+} from '../protocol/schedule.ts';
 import { durationText } from '../util/text.ts';
-import { presumedLostAt, upcomingProblems, type Job, type JobProblem } from './job-timing.ts';
+import {
+  openFailures,
+  presumedLostAt,
+  upcomingProblems,
+  type Job,
+  type JobProblem,
+} from './job-timing.ts';
 import type { Problem } from './problem.ts';
 
 interface ObservedJob extends Job {
   readonly namespace: string;
   readonly name: string;
+  readonly missed: MissedTicks | undefined;
   /** Why the job's Lease cannot be parsed. */
   readonly unreadable: string | undefined;
 }
@@ -28,11 +41,14 @@ export function diagnoseJob(job: ObservedJob, now: number): ScheduleProblem[] {
     kind,
     severity: 'warning',
     since,
-    ...{ late, paused, failing }[kind](job, durationText((now - since) / 1_000)),
+    ...{ late, paused, failing }[kind](job, durationText((now - since) / 1_000), since),
   }));
 }
 
-function late({ name, namespace }: ObservedJob, duration: string): Explanation {
+function late(job: ObservedJob, duration: string, due: number): Explanation {
+  const { name, namespace, plan, missed } = job;
+  const isSkipped = plan?.catchUp === 'skip' || due <= (missed?.last ?? -Infinity);
+  const text = 'the tick is not caught up. While the application runs, run it';
   return {
     cause: `job ${name} has been due for ${duration}, and no process starts it`,
     remedy: [
@@ -40,6 +56,7 @@ function late({ name, namespace }: ObservedJob, duration: string): Explanation {
         text: 'check whether the application that schedules the job is running',
         command: ['kubectl', 'get', 'pods', '-n', namespace],
       },
+      ...(isSkipped ? [{ text, command: triggerCommand(job, due) }] : []),
     ],
   };
 }
@@ -60,35 +77,42 @@ function paused({ name, namespace, pausing }: ObservedJob, duration?: string): E
 }
 
 function failed(job: ObservedJob): Explanation {
-  const { name, last } = job;
+  const [run] = openFailures(job);
+  const which = run === job.last ? 'the last run' : 'an earlier run';
   return {
-    cause: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not retried`,
+    cause: `${which} of job ${job.name} ended with outcome ${String(run?.outcome)}${run?.message ? ` (${run.message})` : ''}, and is not retried`,
     remedy:
-      last?.outcome === 'stopped'
+      run?.outcome === 'stopped'
         ? [
             {
               text: 'set or raise the option retries, so that another process repeats a stopped run',
             },
-            { text: 'if the work is incomplete, run the job', command: triggerCommand(job) },
+            {
+              text: 'if the work is incomplete, run the job',
+              command: triggerCommand(job, scheduledTickOf(run)),
+            },
           ]
-        : fixAndTrigger(job, last?.process),
+        : fixAndTrigger(job, run),
   };
 }
 
 function unfinished(job: ObservedJob): Explanation {
   return {
     cause: `the last run of job ${job.name} has no outcome after atMost, and is not retried: its process has probably died`,
-    remedy: fixAndTrigger(job, job.run?.process),
+    remedy: fixAndTrigger(job, job.run),
   };
 }
 
-function fixAndTrigger(job: ObservedJob, process = 'its process'): Problem['remedy'] {
+function fixAndTrigger(job: ObservedJob, run: RunEntry | LastRun | undefined): Problem['remedy'] {
+  const command = triggerCommand(job, run && scheduledTickOf(run));
   return [
-    { text: `find the reason in the log of ${process}` },
-    { text: 'when the cause is fixed, run the job', command: triggerCommand(job) },
+    { text: `find the reason in the log of ${run?.process ?? 'its process'}` },
+    { text: 'when the cause is fixed, run the job', command },
   ];
 }
 
-function triggerCommand({ name, namespace }: ObservedJob) {
-  return ['leasehold', 'trigger', name, '-n', namespace] as const;
+function triggerCommand({ name, namespace }: ObservedJob, tick: number | undefined) {
+  const time =
+    tick === undefined ? [] : ['--tick', new Date(tick).toISOString().replace('.000Z', 'Z')];
+  return ['leasehold', 'trigger', name, ...time, '-n', namespace] as const;
 }

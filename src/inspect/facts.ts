@@ -80,7 +80,10 @@ export type OtherFacts = ReturnType<typeof otherFacts>;
 export interface ScheduleFacts
   extends
     LeaseIdentity,
-    Pick<ScheduleRecord, 'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing' | 'change'> {
+    Pick<
+      ScheduleRecord,
+      'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing' | 'change' | 'missed'
+    > {
   readonly kind: 'schedule';
   /** The error message, if the schedule cannot be parsed. */
   readonly unreadable: string | undefined;
@@ -163,12 +166,13 @@ function lockFacts(lease: Lease, identified: LeaseIdentity): LockFacts {
 function scheduleFacts(lease: Lease, identified: LeaseIdentity): ScheduleFacts {
   const facts = { kind: 'schedule', ...identified } as const;
   try {
-    const { createdAt, plan, run, last, earlier, pausing, change, isNewer } = parseSchedule(lease);
+    const { createdAt, plan, run, last, earlier, pausing, change, missed, isNewer } =
+      parseSchedule(lease);
     const unreadable = isNewer ? 'a newer version of leasehold has written it' : undefined;
-    return { ...facts, createdAt, plan, run, last, earlier, pausing, change, unreadable };
+    return { ...facts, createdAt, plan, run, last, earlier, pausing, change, missed, unreadable };
   } catch (error) {
     const nothing = { createdAt: undefined, plan: undefined, run: undefined, last: undefined };
-    const noExtras = { earlier: [], pausing: undefined, change: undefined };
+    const noExtras = { earlier: [], pausing: undefined, change: undefined, missed: undefined };
     return { ...facts, ...nothing, ...noExtras, unreadable: textOf(error) };
   }
 }

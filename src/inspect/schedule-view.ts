@@ -1,6 +1,14 @@
 import { unlessThrown } from '../util/errors.ts';
-import { entryOf, isPaused, type LastRun, type Plan, type RunEntry } from '../protocol/schedule.ts';
+import {
+  entryOf,
+  isPaused,
+  tickOf,
+  type LastRun,
+  type Plan,
+  type RunEntry,
+} from '../protocol/schedule.ts';
 import { currentPlan } from '../protocol/schedule-change.ts';
+import { MAX_EARLIER_RUNS } from '../protocol/schedule-writes.ts';
 import { ticksOf } from '../protocol/ticks.ts';
 import type { ScheduleFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -8,6 +16,7 @@ import type { LastRunView, RunView, ScheduleView } from './views.ts';
 
 /** The latest time that `Date` supports: milliseconds since the epoch. */
 const MAX_DATE_MS = 8.64e15;
+const MAX_MISSED_TICKS = 5;
 
 export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot): ScheduleView {
   const { namespace, name, lease, run, last, earlier, unreadable } = facts;
@@ -34,6 +43,7 @@ export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot): Schedule
     run: running,
     last: (last && lastRuns[0]) ?? null,
     lastRuns,
+    missedTicks: missedTicks(facts, plan).map(rfc3339),
     next: next === undefined ? null : rfc3339(next),
     nextSeconds: next === undefined ? null : Math.ceil((next - snapshot.at) / 1_000),
   };
@@ -60,7 +70,7 @@ function stateOf(run: RunView | null): ScheduleView['state'] {
 function runView(namespace: string, run: RunEntry, snapshot: Snapshot): RunView {
   const own = snapshot.entry(namespace, entryOf(run), run.began);
   return {
-    tick: rfc3339(run.tick),
+    tick: rfc3339(tickOf(run)),
     began: rfc3339(run.began),
     ranSeconds: snapshot.age(run.began),
     process: run.process,
@@ -73,13 +83,14 @@ function runView(namespace: string, run: RunEntry, snapshot: Snapshot): RunView 
     fence: String(run.fence),
     tryNumber: run.tryNumber,
     triggered: run.request !== undefined,
+    repeated: run.repeats !== undefined,
   };
 }
 
 function lastView(last: LastRun, snapshot: Snapshot): LastRunView {
-  const { tick, began, ended, process, session, outcome, message } = last;
+  const { began, ended, process, session, outcome, message } = last;
   return {
-    tick: rfc3339(tick),
+    tick: rfc3339(tickOf(last)),
     began: rfc3339(began),
     beganAgoSeconds: snapshot.age(began),
     ended: ended === undefined ? null : rfc3339(ended),
@@ -90,7 +101,27 @@ function lastView(last: LastRun, snapshot: Snapshot): LastRunView {
     message: message ?? null,
     tryNumber: last.tryNumber,
     triggered: last.request !== undefined,
+    repeated: last.repeats !== undefined,
   };
+}
+
+/** The latest missed ticks that have had no run since, the latest first. */
+function missedTicks(
+  { missed, run, last, earlier }: ScheduleFacts,
+  plan: Plan | undefined,
+): number[] {
+  // Once the history has dropped a later run, it cannot show whether these ticks were repeated.
+  const oldest = earlier[MAX_EARLIER_RUNS - 1];
+  if (!missed || (oldest && oldest.began > missed.last)) return [];
+  const ticks = plan && unlessThrown(() => ticksOf(plan));
+  const found: number[] = [];
+  let tick: number | undefined = missed.last;
+  while (tick !== undefined && tick >= missed.first && found.length < MAX_MISSED_TICKS) {
+    found.push(tick);
+    tick = ticks?.latest(tick - 1);
+  }
+  const ran = [run, last, ...earlier].map((one) => one && tickOf(one));
+  return found.filter((one) => !ran.includes(one));
 }
 
 /**

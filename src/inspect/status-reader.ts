@@ -5,7 +5,13 @@ import { candidatesOf } from '../protocol/candidates.ts';
 import type { Clock } from '../util/clock.ts';
 import { LeaseholdError, closed } from '../util/errors.ts';
 import { leaseName } from '../protocol/lease-name.ts';
-import type { Status, StatusEntry, StatusOptions, StatusReader } from '../protocol/status.ts';
+import type {
+  JobStatus,
+  Status,
+  StatusEntry,
+  StatusOptions,
+  StatusReader,
+} from '../protocol/status.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { unlessNotFound } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/requests.ts';
@@ -16,7 +22,7 @@ import { listPods, NO_PODS, type PodList } from './pod-list.ts';
 import { hasPodEntry, type PodLockView } from './pod-locks.ts';
 import { serverLockFacts } from './served.ts';
 import { Snapshot } from './snapshot.ts';
-import type { EntryView, View } from './views.ts';
+import type { EntryView, ScheduleView, View } from './views.ts';
 
 /** Limits concurrent requests, so that they do not delay other requests of this process. */
 const MAX_CONCURRENT_READS = 8;
@@ -114,7 +120,9 @@ async function readUntilStable(
     const leases = open();
     const { facts, related, version } = await readOnce(leases);
     const snapshot = new Snapshot([facts, ...related], leases.at, await leases.podsOf(facts));
-    const status = statusOf(snapshot.view(facts), leases.at);
+    const view = snapshot.view(facts);
+    const job = view.kind === 'Schedule' ? jobFields(view, version !== undefined) : {};
+    const status = { ...statusOf(view, leases.at), ...job };
     const seemsDead = status.state === 'blank' || status.state === 'missing';
     if (!seemsDead || version === before) return status;
     before = version;
@@ -278,6 +286,16 @@ function statusFields(view: View) {
     default:
       return { state: view.kind };
   }
+}
+
+function jobFields(view: ScheduleView, isStored: boolean): Omit<JobStatus, keyof Status> {
+  const { missedTicks, paused, pausedSince, pausedBy, pausedReason } = view;
+  const lastRuns = view.lastRuns.map((run) => {
+    const { tick, began, ended, outcome, message, process, tryNumber, triggered, repeated } = run;
+    return { tick, began, ended, outcome, message, process, tryNumber, triggered, repeated };
+  });
+  const next = isStored && !paused ? view.next : null;
+  return { lastRuns, missedTicks, next, paused, pausedSince, pausedBy, pausedReason };
 }
 
 function entryOf(view: EntryView, fence: string | null = null): StatusEntry {

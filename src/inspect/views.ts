@@ -83,6 +83,7 @@ interface RunFields {
   readonly session: string;
   readonly tryNumber: number;
   readonly triggered: boolean;
+  readonly repeated: boolean;
 }
 
 export interface RunView extends RunFields, SessionFields {
@@ -119,6 +120,7 @@ export interface ScheduleView extends LeaseNames {
   readonly run: RunView | null;
   readonly last: LastRunView | null;
   readonly lastRuns: readonly LastRunView[];
+  readonly missedTicks: readonly string[];
   readonly next: string | null;
   readonly nextSeconds: number | null;
 }

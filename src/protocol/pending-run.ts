@@ -42,8 +42,13 @@ export interface PendingRun extends Try {
 }
 
 /** Whether it is neither too early nor too late for the run, and no later tick is due. */
-export function isDue({ tick, until }: PendingRun, ticks: Ticks, now: number): boolean {
-  return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
+export function isDue(pending: PendingRun, ticks: Ticks, now: number): boolean {
+  return pending.tick <= now && !hasLapsed(pending, ticks, now);
+}
+
+/** Whether it is too late for the run. A later tick supersedes every run but a repeat. */
+function hasLapsed({ tick, until, repeats }: PendingRun, ticks: Ticks, now: number): boolean {
+  return now > until || (repeats === undefined && (ticks.latest(now) ?? -Infinity) > tick);
 }
 
 /** How late a run may start. After an unfinished run, this includes the TTL that it takes to prove its process dead. */
@@ -87,7 +92,10 @@ export function scheduledRun(
 ): PendingRun | undefined {
   if (tick <= (record.missed?.last ?? -Infinity)) return undefined;
   const first = firstTry(record, plan, tick, now);
-  return first && { ...first, missed: missedTicks(record, ticks, tick - 1) };
+  if (!first) return undefined;
+  // One run serves a tick that is both due and requested.
+  const repeat = record.repeat?.tick === tick ? repeatedRun(record, plan, now) : undefined;
+  return { ...(repeat ?? first), missed: missedTicks(record, ticks, tick - 1) };
 }
 
 /**
@@ -106,12 +114,12 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   // A manually triggered run is retried even while the job is paused.
   if (isPaused(record) && before.request === undefined) return undefined;
   if (!run && (last?.outcome === 'done' || last?.outcome === 'timed-out')) return undefined;
-  const { tick, tryNumber, retries, request, began } = before;
+  const { tick, tryNumber, retries, request, repeats, began } = before;
   if (tryNumber > Math.min(retries, plan.retries)) return undefined;
   const window = 'outcome' in before ? windowAfterEnd(before, plan) : windowAfterCrash(before);
   const notBefore = Math.max(window.notBefore, began + plan.atLeast, tick);
   if (notBefore >= window.until) return undefined;
-  return { ...window, tick, tryNumber: tryNumber + 1, retries, request, notBefore };
+  return { ...window, tick, tryNumber: tryNumber + 1, retries, request, repeats, notBefore };
 }
 
 type RetryWindow = Pick<PendingRun, 'firstBegan' | 'notBefore' | 'until' | 'ends'>;
@@ -144,11 +152,7 @@ function windowAfterEnd(last: LastRun, plan: Plan): RetryWindow {
  * Returns the run for a manual trigger. The run uses the current time as its tick (scheduled time), so the next
  * scheduled run still takes place.
  */
-export function requestedRun(
-  record: ScheduleRecord,
-  plan: Plan,
-  now: number,
-): PendingRun | undefined {
+function requestedRun(record: ScheduleRecord, plan: Plan, now: number): PendingRun | undefined {
   const { request } = record;
   if (!request || now - request.at > maxStartDelay(record)) return undefined;
   const notBefore = (lastTick(record) ?? -Infinity) + 1;
@@ -162,4 +166,39 @@ export function requestedRun(
     until: request.at + maxStartDelay(record),
     ends: Infinity,
   };
+}
+
+/** Returns the run for a request to repeat a tick. */
+function repeatedRun(record: ScheduleRecord, plan: Plan, now: number): PendingRun | undefined {
+  const { repeat, createdAt = -Infinity } = record;
+  if (repeat?.tick === undefined || now - repeat.at > maxStartDelay(record)) return undefined;
+  // A lower stored tick would let later ticks run again. The current time would drop a tick that is about to begin.
+  const tick = Math.max(lastTick(record) ?? createdAt, repeat.tick);
+  return {
+    tick,
+    repeats: repeat.tick,
+    tryNumber: 1,
+    retries: plan.retries,
+    firstBegan: undefined,
+    request: repeat.id,
+    notBefore: tick,
+    until: repeat.at + maxStartDelay(record),
+    ends: Infinity,
+  };
+}
+
+/** Returns the next run between two ticks: a triggered run, a retry or a repeat. */
+export function extraRun(
+  record: ScheduleRecord,
+  { plan, ticks }: { readonly plan: Plan; readonly ticks: Ticks },
+  now: number,
+): PendingRun | undefined {
+  if (record.isNewer) return undefined;
+  const requested = requestedRun(record, plan, now);
+  if (requested) return requested;
+  const repeat = repeatedRun(record, plan, now);
+  const retry = nextTry(record, plan);
+  if (!retry || hasLapsed(retry, ticks, now)) return repeat;
+  // Only the latest run can be retried, so the repeat of another tick has to wait.
+  return repeat?.repeats === (retry.repeats ?? retry.tick) ? repeat : retry;
 }

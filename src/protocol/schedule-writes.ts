@@ -10,6 +10,7 @@ import {
   MISSED_ANNOTATION,
   PAUSED_ANNOTATION,
   PLAN_ANNOTATION,
+  REPEAT_ANNOTATION,
   REQUEST_ANNOTATION,
   RUN_ANNOTATION,
   type LastRun,
@@ -28,7 +29,7 @@ import type { Timing } from './ticks.ts';
  * How many older runs the history keeps in addition to the last run. The number is small because each change sends the
  * whole Lease to all of the job's processes.
  */
-const MAX_EARLIER_RUNS = 4;
+export const MAX_EARLIER_RUNS = 4;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -54,7 +55,7 @@ export function withRun(
   wall: number,
   missed?: MissedTicks,
 ): Lease {
-  const { run: before, request } = record;
+  const { run: before, request, repeat } = record;
   const now = microTime(wall);
   return changed(
     record,
@@ -64,6 +65,7 @@ export function withRun(
       ...(before ? withLast(record, asLost(before)) : reportedLoss(record)),
       ...missedAnnotation(record, missed),
       ...(request && request.id === run.request ? { [REQUEST_ANNOTATION]: undefined } : {}),
+      ...(repeat && repeat.id === run.request ? { [REPEAT_ANNOTATION]: undefined } : {}),
     },
     { holderIdentity: run.session, acquireTime: now, renewTime: now },
   );
@@ -107,6 +109,7 @@ export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall:
       [EARLIER_ANNOTATION]: old[EARLIER_ANNOTATION],
       [MISSED_ANNOTATION]: old[MISSED_ANNOTATION],
       [REQUEST_ANNOTATION]: now[REQUEST_ANNOTATION] ?? old[REQUEST_ANNOTATION],
+      [REPEAT_ANNOTATION]: now[REPEAT_ANNOTATION] ?? old[REPEAT_ANNOTATION],
     },
     { holderIdentity: spec?.holderIdentity ?? '', renewTime: microTime(wall) },
   );
@@ -118,9 +121,18 @@ export function withPausing({ lease }: ScheduleRecord, pausing: JobPause): Lease
   return annotated(lease, { [PAUSED_ANNOTATION]: json(fields) });
 }
 
-export function withRequest({ lease }: ScheduleRecord, request: RunRequest | undefined): Lease {
-  const value = request && json({ id: request.id, at: rfc3339(request.at) });
-  return annotated(lease, { [REQUEST_ANNOTATION]: value });
+export function withRequest({ lease }: ScheduleRecord, request: RunRequest): Lease {
+  const { id, at, tick } = request;
+  const value = json({ id, at: rfc3339(at), tick: optionalRfc3339(tick) });
+  return annotated(lease, { [annotationOf(request)]: value });
+}
+
+export function withoutRequest({ lease }: ScheduleRecord, request: RunRequest): Lease {
+  return annotated(lease, { [annotationOf(request)]: undefined });
+}
+
+function annotationOf({ tick }: RunRequest): string {
+  return tick === undefined ? REQUEST_ANNOTATION : REPEAT_ANNOTATION;
 }
 
 /** Stores what differs for a process that starts the job. The rest of the plan stays that of the latest run. */
@@ -222,10 +234,12 @@ function lastFields(last: LastRun): Fields {
 }
 
 /** Returns the retry fields of a run for storage. Default values are omitted. */
-function tryFields({ tryNumber, retries, firstBegan, request }: Try): Fields {
+function tryFields({ tryNumber, retries, firstBegan, request, repeats }: Try): Fields {
+  const stated = { retries: retries === 0 ? undefined : retries };
   return {
     tryNumber: tryNumber === 1 ? undefined : tryNumber,
-    retries: retries === 0 ? undefined : retries,
+    // 0.11.0 must not see the retries of a repeat, because it would retry with the wrong tick.
+    ...(repeats === undefined ? stated : { repeat: { tick: rfc3339(repeats), ...stated } }),
     firstBegan: optionalRfc3339(firstBegan),
     request,
   };

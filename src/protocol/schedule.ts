@@ -15,6 +15,8 @@ export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
 export const CHANGE_ANNOTATION = 'schedule.leasehold.dev/change';
 export const MISSED_ANNOTATION = 'schedule.leasehold.dev/missed';
+/** Separate from `request`, for which 0.11.0 would run the job with the current time as its tick. */
+export const REPEAT_ANNOTATION = 'schedule.leasehold.dev/repeat';
 
 export const FORMAT = 1;
 
@@ -46,6 +48,8 @@ export interface Try {
   readonly firstBegan: number | undefined;
   /** The id of the {@link RunRequest} that triggered the run. */
   readonly request: string | undefined;
+  /** The tick that a triggered run repeats. Its own `tick` then only keeps earlier ticks from running again. */
+  readonly repeats?: number | undefined;
 }
 
 /** A run that has started and has no recorded end. Timestamps are Unix time in ms. */
@@ -93,6 +97,8 @@ export interface RunRequest {
   readonly id: string;
   /** Milliseconds since the epoch. */
   readonly at: number;
+  /** The tick to repeat. Without it, the run has the current time as its tick. */
+  readonly tick?: number | undefined;
 }
 
 /** A schedule that was deployed after the latest tick. */
@@ -139,6 +145,8 @@ export interface ScheduleRecord {
   readonly earlier: readonly LastRun[];
   readonly pausing: JobPause | undefined;
   readonly request: RunRequest | undefined;
+  /** A request with a `tick`. */
+  readonly repeat: RunRequest | undefined;
   readonly change: ScheduleChange | undefined;
   /** The latest missed ticks. They have been reported, and are not caught up. */
   readonly missed: MissedTicks | undefined;
@@ -185,7 +193,7 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
   latestTick = -Infinity,
-): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request' | 'change' | 'missed'> {
+): Pick<ScheduleRecord, 'earlier' | 'pausing' | 'request' | 'repeat' | 'change' | 'missed'> {
   const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
     unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
   const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
@@ -202,6 +210,11 @@ function extrasOf(
     ),
     pausing: isPausing ? (read(PAUSED_ANNOTATION, pausingOf) ?? unknown) : undefined,
     request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: timestamp(at) })),
+    repeat: read(REPEAT_ANNOTATION, ({ id, at, tick }) => ({
+      id: text(id),
+      at: timestamp(at),
+      tick: timestamp(tick),
+    })),
     missed: read(MISSED_ANNOTATION, ({ first, last }) => ({
       first: timestamp(first),
       last: timestamp(last),
@@ -243,11 +256,13 @@ function pausingOf(fields: Fields): JobPause {
 }
 
 function tryOf(fields: Fields): Try {
+  const repeat = optional(fields.repeat, objectOf);
   return {
     tryNumber: optional(fields.tryNumber, nonNegativeInteger) ?? 1,
-    retries: optional(fields.retries, nonNegativeInteger) ?? 0,
+    retries: optional((repeat ?? fields).retries, nonNegativeInteger) ?? 0,
     firstBegan: optional(fields.firstBegan, timestamp),
     request: optional(fields.request, text),
+    repeats: repeat && timestamp(repeat.tick),
   };
 }
 
@@ -287,6 +302,21 @@ export function lastTick({ run, last }: Pick<ScheduleRecord, 'run' | 'last'>): n
   return Math.max(run.tick, last.tick);
 }
 
+/** The tick that the work of a run gets. */
+export function tickOf({ tick, repeats }: RunEntry | LastRun): number {
+  return repeats ?? tick;
+}
+
+/** Like {@link tickOf}, but undefined for a triggered run whose tick is only the time of its start. */
+export function scheduledTickOf(run: RunEntry | LastRun): number | undefined {
+  return run.request === undefined ? run.tick : run.repeats;
+}
+
+/** The ticks after this time fall due during or after the run. A repeat may begin long after its stored tick. */
+export function ticksFollowFrom({ tick, began, repeats }: RunEntry): number {
+  return repeats === undefined ? tick : began;
+}
+
 export function lastBegan({ run, last }: ScheduleRecord): number | undefined {
   if (!run || !last) return run?.began ?? last?.began;
   return Math.max(run.began, last.began);
@@ -307,8 +337,8 @@ export function isSkipped(record: ScheduleRecord, tick: number): boolean {
 
 /** The fields that a current run shares with the record of a finished run. */
 export function startOf(run: RunEntry): Omit<LastRun, 'ended' | 'outcome' | 'message'> {
-  const { tick, began, process, session, tryNumber, retries, firstBegan, request } = run;
-  return { tick, began, process, session, tryNumber, retries, firstBegan, request };
+  const { tick, began, process, session, tryNumber, retries, firstBegan, request, repeats } = run;
+  return { tick, began, process, session, tryNumber, retries, firstBegan, request, repeats };
 }
 
 /**

@@ -44,6 +44,39 @@ export interface Status {
   readonly serverTime: string;
 }
 
+/** The status of a scheduled job. Times are in RFC 3339 format. */
+export interface JobStatus extends Status {
+  /** The last five tries that have ended, the latest first. */
+  readonly lastRuns: readonly JobRunStatus[];
+  /** Up to five recent ticks that were missed and have not been repeated, the latest first. */
+  readonly missedTicks: readonly string[];
+  /** The next tick of the stored schedule. `null` while the job is paused, and before any process has started it. */
+  readonly next: string | null;
+  readonly paused: boolean;
+  readonly pausedSince: string | null;
+  /** The Kubernetes user, or the `identity` of the process, that has paused the job. */
+  readonly pausedBy: string | null;
+  readonly pausedReason: string | null;
+}
+
+/** A run of a job that has ended. */
+export interface JobRunStatus {
+  /** The tick that the work got. To run it again, pass it to `trigger({ tick })`. */
+  readonly tick: string;
+  readonly began: string;
+  /** `null` if the process did not record the end. */
+  readonly ended: string | null;
+  readonly outcome: 'done' | 'failed' | 'timed-out' | 'stopped' | 'lost';
+  /** Why the work is incomplete. Of an application's error, this is only the name and code. */
+  readonly message: string | null;
+  readonly process: string;
+  readonly tryNumber: number;
+  /** Whether `trigger` has started the run. */
+  readonly triggered: boolean;
+  /** Whether `trigger` was given the tick. The tick of another triggered run is only the time of its start. */
+  readonly repeated: boolean;
+}
+
 /** A process that is a holder or waiter. `null` means that a value is unknown or does not apply. */
 export interface StatusEntry {
   /** The `identity` that the process passed to `connect`. */

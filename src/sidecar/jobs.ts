@@ -39,7 +39,7 @@ export class Jobs {
   }
 
   status(name: string): Promise<Status> {
-    // These options are placeholders: `status()` neither uses nor stores them.
+    // These options are placeholders: `status()` reports only the stored schedule.
     return this.#leasehold.job(name, { every: '1h', atMost: '1h' }).status();
   }
 

@@ -38,6 +38,7 @@ export function planFields(view: ScheduleView): Fields {
     ['Limits', limits.join('; ') || undefined],
     ['Missed runs', catchUp ? missed : undefined],
     ['Retries', retries ? again : undefined],
+    ['Not run', view.missedTicks.map(momentText).join(', ') || undefined],
     ['Next', paused ? undefined : due || undefined],
   ];
 }
@@ -82,9 +83,9 @@ function tickText(run: LastRunView | RunView): string {
   return momentText(run.tick) + notesOf(run);
 }
 
-function notesOf({ tryNumber, triggered }: LastRunView | RunView): string {
+function notesOf({ tryNumber, triggered, repeated }: LastRunView | RunView): string {
   const notes = [
-    ...(triggered ? ['triggered by hand'] : []),
+    ...(triggered ? [`${repeated ? 'repeated' : 'triggered'} by hand`] : []),
     ...(tryNumber > 1 ? [`try ${String(tryNumber)}`] : []),
   ];
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;

@@ -2,6 +2,7 @@ import { holderOf, holderOfSession, runsClient } from '../../diagnosis/holder/ho
 import { holderName } from '../../diagnosis/holder/name.ts';
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/requests.ts';
+import { isComplete } from '../../protocol/schedule.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -12,6 +13,7 @@ import type {
   EntryView,
   LeaseNames,
   LockView,
+  ScheduleView,
   View,
 } from '../../inspect/views.ts';
 import type { Action, CheckedAction, DeadlockChoice, Repair } from '../shared/messages.ts';
@@ -54,6 +56,22 @@ export function actionOn(
 
 export function removeEntry(lock: LockView, attempt: string): Action {
   return actionOn('take', lock, { label: 'Remove the entry', attempt });
+}
+
+export function repeatTick(job: ScheduleView, tick: string): Action {
+  return actionOn('trigger', job, { label: 'Run this tick', tick });
+}
+
+/** The ticks that were missed, or whose latest run is incomplete. */
+function openTicks({ run, lastRuns, missedTicks }: ScheduleView): string[] {
+  const scheduled = lastRuns.filter(({ triggered, repeated }) => !triggered || repeated);
+  const latest = new Map(scheduled.toReversed().map((one) => [one.tick, one]));
+  const failed = [...latest.values()].filter(
+    ({ tick, outcome, message }) =>
+      !isComplete({ outcome, message: message ?? undefined }) &&
+      !(tick === run?.tick && run.sessionState === 'live'),
+  );
+  return [...failed.map(({ tick }) => tick), ...missedTicks];
 }
 
 export function deletePod(namespace: string, pod: string, overrides?: ActionOverrides): Action {
@@ -104,7 +122,11 @@ export function actionsOf(view: View): Action[] {
       return electionActions(view);
     case 'Schedule':
       if (view.state === 'unreadable') return [];
-      return [actionOn(view.paused ? 'resume' : 'pause', view), actionOn('trigger', view)];
+      return [
+        actionOn(view.paused ? 'resume' : 'pause', view),
+        actionOn('trigger', view),
+        ...openTicks(view).map((tick) => repeatTick(view, tick)),
+      ];
     case 'Session':
       // The page of the lock has the actions for a Pod that holds it by its label, and for a reservation.
       if (!runsClient(holderOfSession(view))) return [];

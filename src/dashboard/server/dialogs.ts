@@ -208,7 +208,7 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
     case 'resume':
       return runPause(target, { ...flags, reason }, repair === 'pause');
     case 'trigger':
-      return runTrigger(target, flags);
+      return runTrigger(target, { ...flags, tick: action.tick });
     case 'delete-pod':
       return deletePod(run, action);
   }

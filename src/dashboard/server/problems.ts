@@ -1,5 +1,6 @@
 import { processName } from '../../diagnosis/holder/name.ts';
-import { skippedTicks } from '../../diagnosis/job-timing.ts';
+import { scheduledTickOf } from '../../protocol/schedule.ts';
+import { openFailures, presumedLostAt, skippedTicks } from '../../diagnosis/job-timing.ts';
 import type { ScheduleProblem } from '../../diagnosis/jobs.ts';
 import type { LockServerProblem } from '../../diagnosis/lock-servers.ts';
 import type { LockProblem } from '../../diagnosis/locks/lock-problem.ts';
@@ -23,7 +24,7 @@ import type {
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { counted, listed } from '../../cli-runtime/output/text.ts';
-import { actionOn, breakDeadlock, waitsSince } from './actions.ts';
+import { actionOn, breakDeadlock, waitsSince, repeatTick } from './actions.ts';
 import {
   keyOf,
   parseTimestamp,
@@ -227,10 +228,20 @@ function late({ last }: ScheduleView): Presentation {
   return { state: 'late', sentence: `The job is due, but no process starts it.${by}` };
 }
 
-function failing(view: ScheduleView): Presentation {
-  const message = view.last?.message ? `: ${view.last.message}` : '';
-  const sentence = `Its last run failed${message}. It is not retried.`;
-  return { state: 'failed', sentence, action: actionOn('trigger', view) };
+function failing(view: ScheduleView, facts: ScheduleFacts, at: number): Presentation {
+  const isPresumedLost = at > (presumedLostAt(facts) ?? Infinity);
+  const [failure] = isPresumedLost ? [] : openFailures(facts);
+  const run = failure ?? facts.run;
+  const tick = run && scheduledTickOf(run);
+  const which = failure && failure !== facts.last ? 'An earlier run' : 'Its last run';
+  return {
+    state: 'failed',
+    sentence: `${which} failed${failure?.message ? `: ${failure.message}` : ''}. It is not retried.`,
+    action:
+      tick === undefined
+        ? actionOn('trigger', view)
+        : { ...repeatTick(view, new Date(tick).toISOString()), label: 'Run the failed tick' },
+  };
 }
 
 function serverProblem(

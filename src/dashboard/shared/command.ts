@@ -3,7 +3,7 @@ import type { Action } from './messages.ts';
 
 /** Returns the CLI command that is equivalent to the action. */
 export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
-  const { repair, target, namespace, attempt } = action;
+  const { repair, target, namespace, attempt, tick } = action;
   const which = attempt === undefined ? [] : ['--attempt', attempt];
   const reason = values.reason ? ['--reason', values.reason] : [];
   switch (repair) {
@@ -15,6 +15,8 @@ export function commandOf(action: Action, values: Readonly<Record<string, string
       return cmd`leasehold resize ${target} --permits ${values.permits ?? '1'} -n ${namespace}`;
     case 'pause':
       return cmd`leasehold pause ${target} ${reason} -n ${namespace}`;
+    case 'trigger':
+      return cmd`leasehold trigger ${target} ${tick === undefined ? [] : ['--tick', tick]} -n ${namespace}`;
     case 'delete-pod':
       return cmd`kubectl delete pod ${target} -n ${namespace}`;
     default:

@@ -102,6 +102,8 @@ export interface Action {
   /** The name of the lock, election, job, session or Pod to act on. */
   readonly target: string;
   readonly attempt?: string;
+  /** For `trigger`: the tick to run again, in RFC 3339 format. */
+  readonly tick?: string;
   /**
    * For `delete-pod`: the lock that the Pod has held for too long. If the Pod has released this lock in the meantime,
    * the deletion is skipped.

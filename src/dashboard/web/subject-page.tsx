@@ -228,8 +228,13 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
   const main = problem?.action ?? page.actions.find(({ choices }) => choices);
   const isHealthy = !main && (!problem || problem.tone === 'good');
   const others = page.actions.filter(
-    ({ repair, target, attempt }) =>
-      repair !== main?.repair || target !== main.target || attempt !== main.attempt,
+    ({ repair, target, attempt, tick }) =>
+      // The button for a tick is beside its run.
+      tick === undefined &&
+      (repair !== main?.repair ||
+        target !== main.target ||
+        attempt !== main.attempt ||
+        main.tick !== undefined),
   );
   const isLast = (action: CheckedAction): boolean =>
     action.isInMoreMenu === true || (isHealthy && DISRUPTIVE_REPAIRS.includes(action.repair));

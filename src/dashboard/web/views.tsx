@@ -1,5 +1,5 @@
 import { holderOfSession, runsClient } from '../../diagnosis/holder/holder.ts';
-import { parseTimestamp, type Kind, type Page } from '../shared/messages.ts';
+import { type CheckedAction, parseTimestamp, type Kind, type Page } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type {
   ElectionView,
@@ -10,6 +10,7 @@ import type {
 } from '../../inspect/views.ts';
 import { LockSection, ReservationFacts } from './lock-section.tsx';
 import { Command, Facts, Timestamp, nodeOf, Section, State, Table } from './components.tsx';
+import { ActionButton } from './dialog.tsx';
 import { hashOf } from './route.ts';
 import { ServerSection } from './server-section.tsx';
 import { now } from './store.ts';
@@ -26,7 +27,7 @@ export function ViewOf({ page }: { page: Page }) {
     case 'Election':
       return <ElectionSection view={view} />;
     case 'Schedule':
-      return <JobSection view={view} ticks={ticks} />;
+      return <JobSection view={view} ticks={ticks} actions={page.actions} />;
     case 'LockServer':
       return <ServerSection view={view} pods={pods} />;
     case 'Session':
@@ -139,7 +140,12 @@ function ElectionSection({ view }: { view: ElectionView }) {
   );
 }
 
-function JobSection({ view, ticks }: { view: ScheduleView; ticks: readonly number[] }) {
+function JobSection({
+  view,
+  ticks,
+  actions,
+}: { view: ScheduleView } & Pick<Page, 'ticks' | 'actions'>) {
+  const actionFor = (tick: string) => actions.find((action) => action.tick === tick);
   const { run, paused, pausedBy, pausedReason, lastRuns, cron, everySeconds, timeZone } = view;
   const plan =
     everySeconds === null
@@ -164,15 +170,32 @@ function JobSection({ view, ticks }: { view: ScheduleView; ticks: readonly numbe
         {lastRuns.length === 0 ? (
           <p class="calm">None yet.</p>
         ) : (
-          <ol class="log spans">
+          <ol class="log spans runs">
             {lastRuns.map((one) => (
-              <Run key={one.began} run={one} />
+              <Run
+                key={one.began}
+                run={one}
+                action={
+                  one === lastRuns.find(({ tick }) => tick === one.tick)
+                    ? actionFor(one.tick)
+                    : undefined
+                }
+              />
             ))}
           </ol>
         )}
       </Section>
+      {view.missedTicks.length > 0 && (
+        <Section title="Missed ticks">
+          <ol class="log spans runs">
+            {view.missedTicks.map((tick) => (
+              <MissedTick key={tick} tick={tick} action={actionFor(tick)} />
+            ))}
+          </ol>
+        </Section>
+      )}
       <Section title={paused ? 'Next runs, if it is resumed' : 'Next runs'}>
-        <ol class="log">
+        <ol class="log ticks">
           {ticks.map((tick) => (
             <li key={tick}>
               <Timestamp at={tick} mayBeFuture />
@@ -187,10 +210,30 @@ function JobSection({ view, ticks }: { view: ScheduleView; ticks: readonly numbe
   );
 }
 
-function Run({ run }: { run: LastRunView }) {
-  const { began, tookSeconds, process, outcome, message, tryNumber, triggered } = run;
+function MissedTick({ tick, action }: { tick: string; action: CheckedAction | undefined }) {
+  return (
+    <li>
+      <time>{clockText(parseTimestamp(tick) ?? 0, now.value)}</time>
+      <span>No process ran it.</span>
+      <span class="outcome">
+        <State tone="bad">missed</State>
+        {action && <ActionButton action={action} />}
+      </span>
+    </li>
+  );
+}
+
+function Run({ run, action }: { run: LastRunView; action: CheckedAction | undefined }) {
+  const { began, tookSeconds, process, outcome, message, tryNumber, triggered, repeated } = run;
+  const tick = clockText(parseTimestamp(run.tick) ?? 0, now.value);
   const isSuccess = outcome === 'done';
-  const notes = [triggered && 'triggered by hand', tryNumber > 1 && `try ${String(tryNumber)}`];
+  const isLate = Date.parse(began) - Date.parse(run.tick) > 60_000;
+  const origin = repeated
+    ? `repeat of ${tick}`
+    : triggered
+      ? 'triggered by hand'
+      : isLate && `due ${tick}`;
+  const notes = [origin, tryNumber > 1 && `try ${String(tryNumber)}`];
   return (
     <li>
       <time>{clockText(parseTimestamp(began) ?? 0, now.value)}</time>
@@ -199,7 +242,10 @@ function Run({ run }: { run: LastRunView }) {
         {tookSeconds !== null && `took ${tookSeconds < 1 ? 'under 1s' : durationText(tookSeconds)}`}
         <small>{[message && printable(message), ...notes].filter(Boolean).join(', ')}</small>
       </span>
-      <State tone={isSuccess ? 'good' : 'bad'}>{outcome}</State>
+      <span class="outcome">
+        <State tone={isSuccess ? 'good' : 'bad'}>{outcome}</State>
+        {action && <ActionButton action={action} />}
+      </span>
     </li>
   );
 }

@@ -165,7 +165,7 @@ async function writeRunStart(
   const { api, deps, identity } = context;
   const attempt = session.newAttempt(name.lease);
   const { id } = attempt;
-  const { tick, tryNumber, retries, firstBegan, request, ends, missed } = pendingRun;
+  const { tick, tryNumber, retries, firstBegan, request, repeats, ends, missed } = pendingRun;
   const fence = (record.version + 1n) * FENCE_SCALE;
   const runFrom = (began: number): RunEntry => ({
     id,
@@ -181,6 +181,7 @@ async function writeRunStart(
     retries,
     firstBegan,
     request,
+    repeats,
   });
   let run = runFrom(clock.now());
   let sentAt = 0;

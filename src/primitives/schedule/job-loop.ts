@@ -3,12 +3,17 @@ import { pause } from '../../util/clock.ts';
 import {
   MAX_START_DELAY_MS,
   maxStartDelay,
-  nextTry,
-  requestedRun,
+  extraRun,
   scheduledRun,
   type PendingRun,
 } from '../../protocol/pending-run.ts';
-import { entryOf, lastTick, type RunEntry, type ScheduleRecord } from '../../protocol/schedule.ts';
+import {
+  entryOf,
+  lastTick,
+  ticksFollowFrom,
+  type RunEntry,
+  type ScheduleRecord,
+} from '../../protocol/schedule.ts';
 import { ticksAfter } from '../../protocol/ticks.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
 import { reportMissedTicks } from './loss-events.ts';
@@ -148,7 +153,7 @@ export class JobLoop {
    * Tries to start a retry or a manually triggered run. Returns the last tick that has been handled, if a run started.
    */
   async #runExtra(): Promise<number | undefined> {
-    const choose = (record: ScheduleRecord, now: number) => this.#extraIn(record, now);
+    const choose = (record: ScheduleRecord, now: number) => extraRun(record, this.#target, now);
     const result = await tryStartRun(this.#target, choose, this.#stop);
     if (result.kind === 'begun') return this.#perform(result.begun);
     if (result.kind === 'running') await this.#whileRunning(result.run);
@@ -160,18 +165,8 @@ export class JobLoop {
 
   /** The pending retry or triggered run, according to the cached record. */
   #extra(): PendingRun | undefined {
-    const { ticks, clock } = this.#target;
     const record = cachedRecord(this.#target);
-    const now = clock.now();
-    const extra = record && this.#extraIn(record, now);
-    const isOver = extra && (now > extra.until || (ticks.latest(now) ?? -Infinity) > extra.tick);
-    return isOver ? undefined : extra;
-  }
-
-  #extraIn(record: ScheduleRecord, now: number): PendingRun | undefined {
-    const { plan } = this.#target;
-    if (record.isNewer) return undefined;
-    return requestedRun(record, plan, now) ?? nextTry(record, plan);
+    return record && extraRun(record, this.#target, this.#target.clock.now());
   }
 
   /**
@@ -181,12 +176,13 @@ export class JobLoop {
   async #perform(begun: StartedRun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
+    const from = ticksFollowFrom(begun.run);
     this.#runMonitor.stop();
     this.#setPolling(false);
     await perform(this.#target, begun, this.#work, this.#stop, this.#retrying);
     const latest = ticks.latest(clock.now()) ?? tick;
-    if (plan.catchUp === 'last' || latest <= tick) return tick;
-    reportMissedTicks(this.#target, { first: ticks.next(tick) ?? latest, last: latest }, 'running');
+    if (plan.catchUp === 'last' || latest <= from) return tick;
+    reportMissedTicks(this.#target, { first: ticks.next(from) ?? latest, last: latest }, 'running');
     return latest;
   }
 

@@ -2,13 +2,14 @@ import { linked } from '../../util/abort.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { checkReason } from '../../protocol/metadata.ts';
 import { firstTry, isDue, nextTry, type PendingRun } from '../../protocol/pending-run.ts';
-import type { ScheduleRecord } from '../../protocol/schedule.ts';
+import { tickOf, type ScheduleRecord } from '../../protocol/schedule.ts';
 import { newSchedule } from '../../protocol/schedule-writes.ts';
-import type { Status, StatusOptions } from '../../protocol/status.ts';
+import type { JobStatus, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { requestRun, setPaused } from './pause-and-trigger.ts';
+import { checkRepeatable, parseTick } from '../../protocol/repeated-tick.ts';
+import { awaitRun, requestRun, setPaused } from './pause-and-trigger.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
 import { Observation } from '../../util/observation.ts';
 import { readSchedule, type ScheduleContext, type ScheduleTarget } from './target.ts';
@@ -34,6 +35,14 @@ export interface RunOptions {
 export interface PauseOptions extends RunOptions {
   /** The reason for the pause, shown by `leasehold describe`. At most 256 characters. */
   readonly reason?: string;
+}
+
+export interface TriggerOptions extends RunOptions {
+  /**
+   * A past tick of the schedule, which the work gets instead of the current time. A string is in RFC 3339 format, as in
+   * `status()` and in events.
+   */
+  readonly tick?: Date | string;
 }
 
 /** The result of a run in this process. */
@@ -113,7 +122,8 @@ export class ScheduledJob {
       const begun = await this.#beginLatest(target, stop);
       if (!begun) return undefined;
       const end = await perform(target, begun, work, stop);
-      if (end.outcome === 'done') return { tick: new Date(begun.run.tick), value: end.value as T };
+      if (end.outcome === 'done')
+        return { tick: new Date(tickOf(begun.run)), value: end.value as T };
       throw end.error;
     });
   }
@@ -146,26 +156,53 @@ export class ScheduledJob {
    * starts the run. If another run is in progress, the request waits up to a minute for that run to end. Resolves when
    * the request is stored. Sends two GETs and one PUT.
    *
-   * @throws as {@link ScheduledJob.pause}
+   * With `tick`, the run repeats that tick, whether or not it has run before. The call then resolves when the run has
+   * begun, and sends five GETs a second until then.
+   *
+   * @throws as {@link ScheduledJob.pause}. With `tick`, also `INVALID_ARGUMENT` if it is in the future or not in the
+   *   schedule, `TIMEOUT` if no process began the run within a minute, `STATE_DISAGREES` while a request for another
+   *   tick is pending, and `UNKNOWN_OUTCOME` if the job's Lease was deleted
    */
-  trigger(options: RunOptions = {}): Promise<void> {
-    const { random } = this.#target.context.deps;
-    const id = Math.floor(random() * 2 ** 48).toString(36);
-    return this.#change(options, async (casContext, lease, now) => {
-      return (await requestRun(casContext, lease, { id, at: now })) !== undefined;
+  async trigger(options: TriggerOptions = {}): Promise<void> {
+    const { context, ticks } = this.#target;
+    const tick = options.tick === undefined ? undefined : parseTick(options.tick, 'tick');
+    const id = Math.floor(context.deps.random() * 2 ** 48).toString(36);
+    await this.#change(options, async (casContext, { record, now }, stop) => {
+      if (tick !== undefined) checkRepeatable(record, { name: this.name, ticks }, tick, now);
+      const { lease } = record;
+      const request = await requestRun(casContext, lease.metadata.name, { id, at: now, tick });
+      if (request?.tick === undefined) return request !== undefined;
+      const { kind } = await awaitRun(casContext, lease, request, stop);
+      if (kind !== 'began') throw this.#notBegunError(kind, stop);
+      return true;
     });
   }
 
-  /** Reports which process is running the job: see {@link Lock.status}. */
-  async status(options: StatusOptions = {}): Promise<Status> {
+  /** Reports which process is running the job, its last runs, its next tick, and who has paused it. See {@link Lock.status}. */
+  async status(options: StatusOptions = {}): Promise<JobStatus> {
     const { context, name, plan, clock } = this.#target;
     const idle = newSchedule(name, context.api.namespace, plan, clock.now());
-    return context.status.ofLease(idle, options);
+    // `ofLease` rejects a Lease of another kind.
+    return (await context.status.ofLease(idle, options)) as JobStatus;
+  }
+
+  #notBegunError(kind: 'not-begun' | 'missing', stop: AbortSignal): LeaseholdError {
+    if (kind === 'missing') {
+      return new LeaseholdError(
+        'UNKNOWN_OUTCOME',
+        `the Lease of job ${this.name} was deleted before a run was seen: check whether the job ran`,
+      );
+    }
+    if (stop.aborted) return this.#abortedError(stop);
+    return new LeaseholdError(
+      'TIMEOUT',
+      `no process began the run of job ${this.name} within a minute, so the request was withdrawn: check that a process with leasehold 0.12.0 or later runs the job, and that no other run or retry is pending`,
+    );
   }
 
   #setPaused(options: RunOptions, wanted: Parameters<typeof setPaused>[3]): Promise<void> {
-    return this.#change(options, async (casContext, lease, now) => {
-      return (await setPaused(casContext, lease, now, wanted)) !== 'missing';
+    return this.#change(options, async (casContext, { record, now }) => {
+      return (await setPaused(casContext, record.lease.metadata.name, now, wanted)) !== 'missing';
     });
   }
 
@@ -176,18 +213,24 @@ export class ScheduledJob {
    */
   #change(
     options: RunOptions,
-    change: (casContext: CasContext, lease: string, now: number) => Promise<boolean>,
+    change: (
+      casContext: CasContext,
+      read: { readonly record: ScheduleRecord; readonly now: number },
+      stop: AbortSignal,
+    ) => Promise<boolean>,
   ): Promise<void> {
     return this.#track(options, async (stop) => {
-      const { context, name, clock } = this.#target;
+      const { context, clock } = this.#target;
       const casContext = {
         api: context.api,
         clock: context.deps.clock,
         timeoutMs: UPDATE_TIMEOUT_MS,
       };
-      do {
-        if (!(await readSchedule(this.#withView(), stop))) throw this.#abortedError(stop);
-      } while (!(await change(casContext, name.lease, clock.now())));
+      for (;;) {
+        const record = await readSchedule(this.#withView(), stop);
+        if (!record) throw this.#abortedError(stop);
+        if (await change(casContext, { record, now: clock.now() }, stop)) return;
+      }
     });
   }
 

@@ -3,7 +3,7 @@ import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
 import { GRACE_MS, StopMonitor } from '../../callbacks/stop-monitor.ts';
-import type { RunOutcome } from '../../protocol/schedule.ts';
+import { tickOf, type RunOutcome } from '../../protocol/schedule.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { StartedRun } from './begin.ts';
@@ -57,7 +57,7 @@ export class LiveRun implements ScheduledRun {
   constructor(name: string, begun: StartedRun, deps: Deps, untilNextTick: () => number) {
     this.#untilNextTick = untilNextTick;
     this.name = name;
-    this.tick = new Date(begun.run.tick);
+    this.tick = new Date(tickOf(begun.run));
     this.fence = begun.run.fence;
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;

@@ -1,5 +1,11 @@
 import { endOfLatestRun } from '../../protocol/schedule-losses.ts';
-import type { LastRun, MissedTicks, RunEntry, ScheduleRecord } from '../../protocol/schedule.ts';
+import {
+  tickOf,
+  type LastRun,
+  type MissedTicks,
+  type RunEntry,
+  type ScheduleRecord,
+} from '../../protocol/schedule.ts';
 import type { ScheduleTarget } from './target.ts';
 
 /** Emits `run-failed` for a run whose own process could not. */
@@ -11,7 +17,7 @@ export function reportLostRun(
   context.deps.observe({
     type: 'run-failed',
     schedule: name.original,
-    tick: new Date(run.tick).toISOString(),
+    tick: new Date(tickOf(run)).toISOString(),
     attempt,
     outcome: 'lost',
     ranMs: Math.max(0, Math.round((ended ?? clock.now()) - run.began)),

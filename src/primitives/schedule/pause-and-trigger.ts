@@ -4,12 +4,13 @@ import { MAX_START_DELAY_MS } from '../../protocol/pending-run.ts';
 import {
   isPaused,
   parseSchedule,
+  type LastRun,
   type JobPause,
   type RunEntry,
   type RunRequest,
   type ScheduleRecord,
 } from '../../protocol/schedule.ts';
-import { withPausing, withRequest } from '../../protocol/schedule-writes.ts';
+import { withoutRequest, withPausing, withRequest } from '../../protocol/schedule-writes.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
@@ -26,7 +27,7 @@ export type JobChange = 'changed' | 'already' | 'missing';
 
 export type RequestOutcome =
   /** A process has started the requested run. */
-  | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> }
+  | { readonly kind: 'began'; readonly run: RunEntry | LastRun }
   /** No process started the run in time, and none will, because the request was withdrawn. */
   | { readonly kind: 'not-begun' }
   /** The job's Lease was deleted, and the request with it. A process may have started the run just before. */
@@ -88,7 +89,8 @@ export function setPaused(
  *
  * @param name - the name of the job's Lease
  * @returns the stored request; undefined if the job's Lease no longer exists
- * @throws LeaseholdError if the write fails, or its outcome is unknown
+ * @throws LeaseholdError `STATE_DISAGREES` if the pending request is for another tick; or if the write fails, or its
+ *   outcome is unknown
  */
 export function requestRun(
   casContext: CasContext,
@@ -98,10 +100,16 @@ export function requestRun(
   return compareAndSwap<RunRequest | undefined>(casContext, name, undefined, (lease, inDoubt) => {
     if (!lease) return { result: undefined };
     const record = checkKnownVersion(parseSchedule(lease));
-    const isOpen = record.request && request.at - record.request.at <= MAX_START_DELAY_MS;
-    if (isOpen) return { result: record.request };
     // The response was lost, but the request was stored and a process has already started the run.
     if (inDoubt && runOf(record, request)) return { result: request };
+    const pending = storedLike(record, request);
+    if (pending && request.at - pending.at <= MAX_START_DELAY_MS) {
+      if (pending.tick === undefined || pending.tick === request.tick) return { result: pending };
+      throw new LeaseholdError(
+        'STATE_DISAGREES',
+        `a run of job ${name} for ${new Date(pending.tick).toISOString()} was requested, and has not begun: try again when it has, or in a minute`,
+      );
+    }
     return {
       write: () => casContext.api.replace(withRequest(record, request)),
       done: () => request,
@@ -110,7 +118,7 @@ export function requestRun(
 }
 
 /**
- * Waits until a process has started the requested run. Withdraws the request if it expires first. Sends a GET every 200
+ * Waits until a process has started the requested run. Withdraws the request if it expires or `signal` aborts first. Sends a GET every 200
  * ms.
  *
  * @param job - the job's Lease, as read before the request
@@ -120,24 +128,32 @@ export async function awaitRun(
   casContext: CasContext,
   job: Lease,
   request: RunRequest,
+  signal?: AbortSignal,
 ): Promise<RequestOutcome> {
   const { name, uid } = job.metadata;
   const { api, clock } = casContext;
   const until = clock.now() + MAX_START_DELAY_MS;
-  while (clock.now() < until) {
+  const isPending = (record: ScheduleRecord): boolean =>
+    storedLike(record, request)?.id === request.id;
+  while (clock.now() < until && !signal?.aborted) {
     const found = unlessNotFound(await api.get(name), `job ${name}`);
     const record = found && parseSchedule(found.body);
-    if (record?.request?.id !== request.id) return outcomeOf(record, request, uid);
-    await pause(clock, POLL_MS);
+    if (!record || !isPending(record)) return outcomeOf(record, request, uid);
+    await pause(clock, POLL_MS, signal);
   }
   return compareAndSwap<RequestOutcome>(casContext, name, undefined, (lease) => {
     const record = lease && parseSchedule(lease);
-    if (record?.request?.id !== request.id) return { result: outcomeOf(record, request, uid) };
+    if (!record || !isPending(record)) return { result: outcomeOf(record, request, uid) };
     return {
-      write: () => api.replace(withRequest(record, undefined)),
+      write: () => api.replace(withoutRequest(record, request)),
       done: () => ({ kind: 'not-begun' }),
     };
   });
+}
+
+/** The stored request of the same kind: with a tick, or without. */
+function storedLike(record: ScheduleRecord, { tick }: RunRequest): RunRequest | undefined {
+  return tick === undefined ? record.request : record.repeat;
 }
 
 /** Explains why the request is no longer in the job's Lease. Another caller that shares it may have withdrawn it. */

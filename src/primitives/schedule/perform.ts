@@ -7,6 +7,8 @@ import { isDue, nextTry } from '../../protocol/pending-run.ts';
 import {
   parseSchedule,
   startOf,
+  tickOf,
+  ticksFollowFrom,
   type LastRun,
   type RunEntry,
   type ScheduleRecord,
@@ -31,12 +33,12 @@ export async function perform<T>(
   const { run } = begun;
   const { deps } = target.context;
   const schedule = target.name.original;
-  const [tick, attempt] = [new Date(run.tick).toISOString(), run.id];
+  const [tick, attempt] = [new Date(tickOf(run)).toISOString(), run.id];
   const { fence, tryNumber } = run;
-  const lateMs = Math.round(run.began - run.tick);
+  const lateMs = Math.round(run.began - tickOf(run));
   deps.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
   const untilNextTick = (): number =>
-    (target.ticks.next(run.tick) ?? Infinity) - target.clock.now();
+    (target.ticks.next(ticksFollowFrom(run)) ?? Infinity) - target.clock.now();
   const live = new LiveRun(schedule, begun, deps, untilNextTick);
   const end = await live.perform(work, stop);
   const ranMs = Math.round(deps.clock.now() - begun.sentAt);
@@ -84,7 +86,7 @@ async function finish(
 ): Promise<boolean> {
   const { api, deps } = target.context;
   const isOurs = (one: LastRun | undefined): boolean =>
-    one?.tick === run.tick && one.session === run.session && one.outcome === last.outcome;
+    isEndOf(run, one) && one?.outcome === last.outcome;
   attempt.leave();
   /** Whether the outcome was stored. Stays undefined if the job's Lease may still list the run as in progress. */
   let isWritten: boolean | undefined;
@@ -116,6 +118,9 @@ async function finish(
 
 /** Others record a run as lost while its process is cut off, although its work may be complete. */
 function isTakenForLost({ last, isNewer }: ScheduleRecord, run: RunEntry): boolean {
-  if (isNewer || last?.outcome !== 'lost') return false;
-  return last.session === run.session && last.began === Math.trunc(run.began);
+  return !isNewer && last?.outcome === 'lost' && isEndOf(run, last);
+}
+
+function isEndOf({ session, began }: RunEntry, ended: LastRun | undefined): boolean {
+  return ended?.session === session && ended.began === Math.trunc(began);
 }

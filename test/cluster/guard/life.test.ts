@@ -244,6 +244,32 @@ test('a scheduled job can be run by one Pod and then by another', async () => {
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
+test('a Pod can record the missed ticks of a job, and run a tick that another Pod requests', async () => {
+  const [a, b] = await Promise.all([join(victim), join(thief)]);
+  const options = { every: '1s', atMost: '1m' } as const;
+  const [first, second] = [
+    a.leasehold.job('repeated', options),
+    b.leasehold.job('repeated', options),
+  ];
+  await first.resume();
+  const created = await first.status();
+  // Two ticks have to pass, so that the first of them is missed.
+  await expect
+    .poll(
+      async () => Date.parse((await first.status()).serverTime) - Date.parse(created.serverTime),
+      { timeout: 60_000 },
+    )
+    .toBeGreaterThan(2_000);
+  const ticks: string[] = [];
+  const life = second.run(({ tick }) => void ticks.push(tick.toISOString()));
+  await expect.poll(() => ticks, { timeout: 60_000 }).not.toEqual([]);
+  const tick = '2026-01-01T00:00:00.000Z';
+  await first.trigger({ tick });
+  await expect.poll(() => ticks, { timeout: 60_000 }).toContain(tick);
+  expect(b.events).toContainEqual(expect.objectContaining({ type: 'tick-missed' }));
+  await Promise.all([a.leasehold.close(), b.leasehold.close(), life]);
+});
+
 test('a pod without the RBAC verb `steal` can ask a leader to resign', async () => {
   const a = await join(victim);
   const term = await a.leasehold.election('asked').acquire();

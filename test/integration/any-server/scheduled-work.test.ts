@@ -118,3 +118,28 @@ test('a job can be paused, triggered and resumed from the CLI', async () => {
   stop.abort();
   await Promise.all(lives);
 });
+
+test(
+  '`leasehold trigger --tick` runs a past tick, and rejects other times',
+  { tags: 'long' },
+  async () => {
+    const stop = new AbortController();
+    const ran = Promise.withResolvers<Date>();
+    const job = clients[0]?.leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '1m' });
+    await job?.resume();
+    const life = job?.run(({ tick }) => ran.resolve(tick), { signal: stop.signal });
+    const trigger = (tick: string) =>
+      fixture().run('trigger', 'yearly', '--tick', tick, '--yes', '-o', 'json');
+    const wrong = await trigger('2020-06-01T00:00:00Z');
+    expect(wrong.code).toBe(64);
+    expect(wrong.errors).toMatch(/latest\s+tick\s+before\s+it\s+is\s+2020-01-01T00:00/);
+    // The format of `describe`.
+    const { output } = await trigger('2020-01-01 00:00:00Z');
+    expect(JSON.parse(output)).toMatchObject({ result: 'began', tick: '2020-01-01T00:00:00.000Z' });
+    expect(await ran.promise).toEqual(new Date('2020-01-01T00:00:00Z'));
+    const described = await fixture().run('describe', 'yearly');
+    expect(described.output).toMatch(/Tick +2020-01-01 00:00:00Z \(repeated by hand\)$/m);
+    stop.abort();
+    await life;
+  },
+);

@@ -542,6 +542,54 @@ needs(BROWSER).describe('the dashboard', () => {
     await early[Symbol.asyncDispose]();
   });
 
+  it('runs a failed or missed tick again by the button beside it', async () => {
+    const daily = { every: '24h', atMost: '1m' } as const;
+    const daysAgo = (days: number) =>
+      new Date((Math.floor(Date.now() / 86_400_000) - days) * 86_400_000);
+    const [missed, failed] = [daysAgo(3), daysAgo(2)];
+    const annotations = Object.entries({
+      plan: { everyMs: 86_400_000, atMostMs: 60_000, atLeastMs: 0, catchUp: 'last' },
+      last: {
+        tick: failed,
+        began: failed,
+        process: 'a',
+        session: 'a-1',
+        outcome: 'failed',
+        message: 'Error EPIPE',
+      },
+      missed: { first: missed, last: missed },
+      paused: { since: failed },
+    }).map(([key, value]) => [`schedule.leasehold.dev/${key}`, JSON.stringify({ v: 1, ...value })]);
+    await send('POST', LEASES, {
+      metadata: {
+        name: 'report',
+        labels: { 'leasehold.dev/role': 'state' },
+        annotations: Object.fromEntries(annotations) as object,
+      },
+      spec: {},
+    });
+    const ticks: Date[] = [];
+    void (await client('worker')).job('report', daily).run(({ tick }) => void ticks.push(tick));
+    await open('report');
+    for (const [outcome, tick] of [
+      ['failed', failed],
+      ['missed', missed],
+    ] as const) {
+      const row = page.locator('.runs li', { hasText: outcome });
+      const button = row.getByRole('button', { name: 'Run this tick' });
+      await button.click();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByText('Equivalent command').click();
+      await dialog.getByText(`--tick ${tick.toISOString()}`).waitFor();
+      await dialog.getByRole('button', { name: 'Run this tick' }).click();
+      await dialog.getByText('Job report is running in worker.').waitFor();
+      await dialog.getByRole('button', { name: 'Close' }).click();
+      await button.waitFor({ state: 'detached' });
+    }
+    await page.getByText('repeat of').nth(1).waitFor();
+    expect(ticks).toEqual([failed, missed]);
+  });
+
   it('updates the counts to match the search', async () => {
     const first = await client('first');
     await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));

@@ -103,6 +103,7 @@ const held = new Map<string, Held | HeldAll>();
 const ending = new AbortController();
 const shards = new Set<number>();
 const tries: number[] = [];
+const ticks: string[] = [];
 let term: Leadership | undefined;
 
 /** Retries while the lock's server is unreachable, because a failover can outlast the 5 s that `tryAcquire()` waits. */
@@ -248,6 +249,24 @@ const work = {
       { signal },
     );
     return Promise.resolve();
+  },
+  /** Schedules a daily job whose work fails for ticks before 2021, until `close` is called. */
+  runTicks: (name: string, backoff: string): Promise<void> => {
+    const job = client.job(name, { ...DAILY, atMost: '1h', retries: 1, backoff });
+    void job.run(
+      ({ tick }) => {
+        ticks.push(tick.toISOString());
+        changed();
+        if (tick.getUTCFullYear() < 2021) throw new Error('no paper');
+      },
+      { signal: ending.signal },
+    );
+    return Promise.resolve();
+  },
+  /** Waits until this process has begun `count` runs of `runTicks`, and returns their ticks. */
+  ticks: async (count: number): Promise<string[]> => {
+    await until(() => ticks.length >= count);
+    return ticks;
   },
   /** Waits until this process has run the failing job `count` times, and returns the `tryNumber` of each attempt. */
   tries: async (count: number): Promise<number[]> => {

@@ -334,8 +334,7 @@ describe('the check for stuck objects', () => {
         {
           message:
             'the last run of job report ended with outcome failed (no paper), and is not retried',
-          remedy:
-            'find the reason in the log of a; when the cause is fixed, run the job: leasehold trigger report -n ns',
+          remedy: `find the reason in the log of a; when the cause is fixed, run the job: leasehold trigger report --tick ${new Date(ago(300)).toISOString().replace('.000', '')} -n ns`,
         },
       ]);
     });

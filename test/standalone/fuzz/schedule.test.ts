@@ -37,6 +37,7 @@ const tries = {
   retries: fc.nat({ max: 5 }),
   firstBegan: maybe(moment),
   request: maybe(word),
+  repeats: maybe(moment),
 };
 const run: fc.Arbitrary<RunEntry> = fc.record({
   id: fc.constantFrom('1f9a3c21-1', 'c01dbe77-42'),

@@ -94,6 +94,7 @@ describe('the view of a schedule', () => {
     const { view, table, lines } = shown(failed);
     expect(view.last).toEqual({
       tick: '2026-11-21T02:00:00.000Z',
+      repeated: false,
       began: '2026-11-21T02:00:00.020Z',
       beganAgoSeconds: 27_012,
       ended: '2026-11-21T02:00:41.020Z',

@@ -57,6 +57,17 @@ describe('a job tick that an application starts through the sidecar', () => {
     expect(await b.request(START)).toMatchObject({ status: 200 });
   });
 
+  test('has its last runs and its next tick in its status', async () => {
+    expect(await a.request('GET /jobs/x')).toMatchObject({ lastRuns: [], next: null });
+    await a.request('POST /jobs/x?cron=0+3+*+*+*&atMost=5s&id=a');
+    await a.request('DELETE /jobs/x/a?outcome=failed&error=KeyError');
+    expect(await b.request('GET /jobs/x')).toMatchObject({
+      lastRuns: [{ tick: '2025-12-31T03:00:00.000Z', outcome: 'failed', message: 'KeyError' }],
+      next: '2026-01-01T03:00:00.000Z',
+      pausedBy: null,
+    });
+  });
+
   test('is retried after a failure, up to the retries limit', async () => {
     const start = 'POST /jobs/x?cron=0+3+*+*+*&timeZone=Europe/Berlin&atMost=5s&retries=1';
     await a.request(`${start}&id=a`);

@@ -67,3 +67,20 @@ it('a stored schedule change makes a replica catch up on a tick that came after 
   await world.time.advance(60_000);
   expect(ticks).toEqual(['01T01:10']);
 });
+
+it('a stored repeat is retried with its tick, and a stored request for a repeat runs', async () => {
+  const world = await RestoredWorld.open('job-repeats');
+  const retried = ticksOf(world, 'repeating', { ...DAILY, retries: 1 });
+  const requested = ticksOf(world, 'requested', DAILY);
+  await world.time.advance(HOUR_MS);
+  expect([retried, requested]).toEqual([['20T00:00'], ['21T00:00']]);
+});
+
+it('a stored missed tick is not caught up', async () => {
+  const world = await RestoredWorld.open('job-repeats');
+  const options = { cron: '17 0 * * *', atMost: '1h' };
+  const ticks = ticksOf(world, 'missed', options);
+  const { missedTicks } = await world.settled(world.client.job('missed', options).status());
+  await world.time.advance(DAY_MS);
+  expect([missedTicks, ticks]).toEqual([['2026-01-01T00:17:00.000Z'], ['02T00:17']]);
+});

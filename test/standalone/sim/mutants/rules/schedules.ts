@@ -130,6 +130,22 @@ export const schedules: Rules = {
     replace: '0',
     shownBy: { test: 'test/standalone/schedules/crashes.test.ts' },
   },
+  'repeat-lowers-the-stored-tick': {
+    rule: 'so stored ticks never decrease',
+    without: 'After the repeat of an old tick, a process that starts runs the latest tick again.',
+    file: 'src/protocol/pending-run.ts',
+    find: 'Math.max(lastTick(record) ?? createdAt, repeat.tick)',
+    replace: 'repeat.tick',
+    shownBy: { test: 'test/standalone/schedules/repeats.test.ts' },
+  },
+  'missed-tick-is-caught-up': {
+    rule: 'and `run()` never begins them',
+    without: "A tick that was skipped under `catchUp: 'skip'` runs when the default is deployed.",
+    file: 'src/protocol/pending-run.ts',
+    find: 'tick <= (record.missed?.last ?? -Infinity)',
+    replace: 'false',
+    shownBy: { test: 'test/standalone/schedules/losses.test.ts' },
+  },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',
     without: 'Somebody triggers a job once, and each process runs it again and again.',

@@ -1,0 +1,53 @@
+import { invalid, unlessThrown } from '../util/errors.ts';
+import { timestamp } from '../util/json-fields.ts';
+import { scheduledTickOf, type ScheduleRecord } from './schedule.ts';
+import type { Ticks } from './ticks.ts';
+
+/**
+ * Reads a `Date`, or a time as events, `status()` and `describe` show it.
+ *
+ * @param what - the name of the option, for the message
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function parseTick(value: unknown, what: string): number {
+  const tick = unlessThrown(() =>
+    typeof value === 'string' ? parseText(value) : Date.prototype.getTime.call(value),
+  );
+  if (tick !== undefined && !Number.isNaN(tick)) return tick;
+  const given = typeof value === 'string' ? JSON.stringify(value) : 'no valid Date';
+  throw invalid(`${what} is ${given}: give a time with its offset, such as 2026-11-21T02:00:00Z`);
+}
+
+function parseText(text: string): number {
+  const tick = timestamp(text.replace(' ', 'T'));
+  // `Date` reads 30 February as a day in March.
+  const day = text.slice(0, 10);
+  return new Date(day).toISOString().startsWith(day) ? tick : NaN;
+}
+
+/**
+ * Accepts a past tick of the schedule, or one that the record knows from an earlier schedule.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function checkRepeatable(
+  { run, last, earlier, missed }: ScheduleRecord,
+  { name, ticks }: { readonly name: string; readonly ticks: Ticks | undefined },
+  tick: number,
+  now: number,
+): void {
+  const ran = [run, last, ...earlier].map((one) => one && scheduledTickOf(one));
+  const isKnown = [...ran, missed?.first, missed?.last].includes(tick);
+  const before = ticks?.latest(Math.min(tick, now));
+  if (tick <= now && (isKnown || before === tick)) return;
+  const problem = tick > now ? 'is in the future' : 'is no tick of its schedule';
+  const hint =
+    before === undefined
+      ? ''
+      : `: the latest ${tick > now ? 'past tick' : 'tick before it'} is ${textOf(before)}`;
+  throw invalid(`job ${name} cannot be run for ${textOf(tick)}, which ${problem}${hint}`);
+}
+
+function textOf(tick: number): string {
+  return new Date(tick).toISOString();
+}
