@@ -1,3 +1,4 @@
+import { exit, markInterrupted } from './exit.ts';
 import { exitCodeOfSignal } from './exit-codes.ts';
 
 /** Signals that leasehold forwards to its child command. SIGTSTP and SIGCONT are handled separately. */
@@ -45,14 +46,15 @@ export class SignalHandling {
   #received: NodeJS.Signals | undefined;
   #receiver: SignalReceiver | undefined;
   #isTerminating = false;
+  #ignoresHangup = false;
   readonly #suspend = (): void => this.#receiver?.suspend();
 
-  /** @param exit - called on a second signal */
+  /** @param onSecondSignal - called on a second signal */
   constructor(
-    exit: (signal: NodeJS.Signals) => void = (signal) => process.exit(exitCodeOfSignal(signal)),
+    onSecondSignal: (signal: NodeJS.Signals) => void = (signal) => exit(exitCodeOfSignal(signal)),
   ) {
     SignalHandling.current = this;
-    this.#exit = exit;
+    this.#exit = onSecondSignal;
     for (const signal of FORWARDED_SIGNALS) process.on(signal, () => this.#onSignal(signal));
     process.on('SIGCONT', () => this.#receiver?.resume());
   }
@@ -72,6 +74,11 @@ export class SignalHandling {
     return this.#isTerminating;
   }
 
+  /** Lets SIGHUP cancel no wait and no release. A running command still gets it. */
+  ignoreHangup(): void {
+    this.#ignoresHangup = true;
+  }
+
   /** Forwards all further signals to the receiver. Pass `undefined` to stop forwarding. */
   forwardTo(receiver: SignalReceiver | undefined): void {
     this.#receiver = receiver;
@@ -84,8 +91,11 @@ export class SignalHandling {
     if (this.#receiver) {
       this.#isTerminating ||= signal === 'SIGTERM';
       this.#receiver.forward(signal);
-    } else if (!TERMINATING_SIGNALS.has(signal)) return;
-    else if (this.#received) this.#exit(signal);
+      return;
+    }
+    if (!TERMINATING_SIGNALS.has(signal) || (signal === 'SIGHUP' && this.#ignoresHangup)) return;
+    if (signal === 'SIGINT') markInterrupted();
+    if (this.#received) this.#exit(signal);
     else {
       this.#received = signal;
       this.#waitController.abort();

@@ -6,6 +6,7 @@ import { printable } from './output/escape.ts';
 /** Text for stderr that is queued until the write in progress has completed. */
 let buffered = '';
 let isWriting = false;
+const flushListeners: (() => void)[] = [];
 
 /** Prints one line. Names and error texts may contain any character, so control characters are escaped. */
 export function printMessage(message: string): void {
@@ -30,6 +31,11 @@ export function writeError(text: string): void {
   if (!isWriting) writeBuffered();
 }
 
+/** Resolves when all text is written. */
+export function flushStderr(): Promise<void> {
+  return isWriting ? new Promise((resolve) => flushListeners.push(resolve)) : Promise.resolve();
+}
+
 /**
  * Writes the buffered text to stderr. After each write, this function is called again for any new text. Write errors,
  * such as a closed stderr, are ignored.
@@ -39,6 +45,7 @@ function writeBuffered(): void {
   buffered = '';
   isWriting = text !== '';
   if (isWriting) write(2, text, writeBuffered);
+  else for (const listener of flushListeners.splice(0)) listener();
 }
 
 process.on('exit', () => {

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { COMMIT, VERSION, checkRuntime } from '../client/version.ts';
+import { exit } from '../cli-runtime/exit.ts';
 import { EXIT } from '../cli-runtime/exit-codes.ts';
 import { COMMANDS } from './commands.ts';
 import { prepareArguments } from './prepare-arguments.ts';
@@ -7,7 +8,7 @@ import { isLocal, setProgramName } from '../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../cli-runtime/exit-code-of.ts';
 import { printable } from '../cli-runtime/output/escape.ts';
 import { print, flushStdout } from '../cli-runtime/output/stdout.ts';
-import { printMessage } from '../cli-runtime/stderr.ts';
+import { flushStderr, printMessage } from '../cli-runtime/stderr.ts';
 
 const MANUAL = `
 leasehold uses the same kubeconfig as kubectl, or in a Pod its service account.
@@ -86,8 +87,9 @@ export async function start(name: string): Promise<void> {
     else process.exitCode = exitCodeOfError(error);
   }
   await flushStdout();
+  await flushStderr();
   // Do not wait for timers and idle connections of the library.
-  process.exit();
+  exit();
 }
 
 /** Prints to stderr, because scripts expect nothing but the version on stdout. */

@@ -2,9 +2,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { isatty } from 'node:tty';
 import { Supervisor } from './supervisor.ts';
 import { notStarted } from '../cli-runtime/exit-code-of.ts';
+import { markInterrupted } from '../cli-runtime/exit.ts';
 import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { FORWARDED_SIGNALS } from '../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
+import { INHERITED_FDS } from './descriptors.ts';
+import { isUnderNohup, withNohup } from './nohup.ts';
+import { stdioWith } from './stdio.ts';
 import { isForeground } from './terminal.ts';
 
 /**
@@ -13,16 +17,17 @@ import { isForeground } from './terminal.ts';
  * @param environment - environment variables of the command
  */
 export function superviseCommand(
-  [command = '', ...args]: readonly string[],
+  words: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
+  const [command = '', ...args] = isUnderNohup() ? withNohup(words) : words;
   // Install the signal handlers before the command starts. Otherwise a signal could kill the supervisor and leave the
   // command running.
   let child: ChildProcess | undefined;
   const shutdown = forwardSignals(() => child);
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
     const env = { ...environment, ...variables };
-    return (child = spawn(command, args, { stdio: 'inherit', env }));
+    return (child = spawn(command, args, { stdio: stdioWith(INHERITED_FDS), env }));
   };
   return supervise(command, start, shutdown);
 }
@@ -66,9 +71,10 @@ export function exitCodeOf(child: ChildProcess, command: string): Promise<number
     });
     // Wait for `exit` instead of `close`. The command's child processes may keep stdout or stderr open, which would
     // delay `close`.
-    child.once('exit', (code, signal) =>
-      resolve(signal === null ? (code ?? 0) : exitCodeOfSignal(signal)),
-    );
+    child.once('exit', (code, signal) => {
+      if (signal === 'SIGINT') markInterrupted();
+      resolve(signal === null ? (code ?? 0) : exitCodeOfSignal(signal));
+    });
   });
 }
 

@@ -1,14 +1,17 @@
 /** Reads what `/proc` knows about processes. Each function treats a missing or unreadable file as unknown. */
-import { readFileSync, readdirSync } from 'node:fs';
+import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
+import { unlessThrown } from '../util/errors.ts';
 
 /** Indexes into the fields of `/proc/PID/stat` that follow the name. */
 const STAT = { threads: 17, startTime: 19 } as const;
+/** Bits of the flags in `/proc/PID/fdinfo`. */
+const FLAGS = { access: 0o3, closeOnExec: 0o2_000_000 } as const;
 
 export interface LiveProcess {
   readonly id: number;
-  /** Distinguishes the process from a later one with the same PID. */
-  readonly startTime: string | undefined;
+  /** In clock ticks since boot. Distinguishes the process from a later one with the same PID. */
+  readonly startTime: number;
   readonly isStopped: boolean;
   readonly parent: number;
   readonly group: number;
@@ -17,7 +20,16 @@ export interface LiveProcess {
   readonly foregroundGroup: number;
 }
 
+export interface Descriptor {
+  readonly fd: number;
+  /** A path, or a name such as `pipe:[4711]`. */
+  readonly target: string;
+  readonly access: 'read' | 'write';
+  readonly isCloseOnExec: boolean;
+}
+
 let isOwnNamespace: boolean | undefined;
+let hasHidepid: boolean | undefined;
 
 /**
  * Whether `/proc` exists and shows our PID namespace. That of another namespace, as after `chroot /host` in a Pod, has
@@ -29,9 +41,23 @@ export function hasProcfs(): boolean {
     readStat('self')?.id === process.pid && !/^NSpid:\s+\d+\s+\d/m.test(read('self/status')));
 }
 
+/**
+ * Whether a process that `/proc` does not show is dead. With `hidepid`, as under systemd's `ProtectProc`, `/proc` hides
+ * even our own processes if they are not dumpable, as programs with file capabilities are.
+ */
+export function showsAllProcesses(): boolean {
+  hasHidepid ??= /^\S+ \/proc proc \S*\bhidepid=/m.test(read('self/mounts'));
+  return hasProcfs() && !hasHidepid;
+}
+
 /** Returns the ids of all processes, or none without {@link hasProcfs}. */
 export function processIds(): number[] {
   return hasProcfs() ? numbersIn('') : [];
+}
+
+/** Returns all live processes, or none without {@link hasProcfs}. */
+export function liveProcesses(): LiveProcess[] {
+  return processIds().flatMap((id) => liveProcess(id) ?? []);
 }
 
 /** Returns undefined if the process is dead, and without {@link hasProcfs}. */
@@ -70,6 +96,25 @@ export function ignoresSignal(id: number, signal: NodeJS.Signals): boolean {
   return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
 }
 
+export function ownDescriptors(): Descriptor[] {
+  return [...targetsOf('self')].map(([fd, target]) => {
+    const [, octal = ''] = /^flags:\s*(\d+)/m.exec(read(`self/fdinfo/${String(fd)}`)) ?? [];
+    const flags = Number.parseInt(octal, 8);
+    const access = (flags & FLAGS.access) === 0 ? 'read' : 'write';
+    return { fd, target, access, isCloseOnExec: (flags & FLAGS.closeOnExec) !== 0 };
+  });
+}
+
+/** Returns what each descriptor of a process refers to. Its number is one of {@link selfAndParent}. */
+export function targetsOf(id: number | 'self'): Map<number, string> {
+  const targets = new Map<number, string>();
+  for (const fd of numbersIn(`${String(id)}/fd`)) {
+    const target = unlessThrown(() => readlinkSync(`/proc/${String(id)}/fd/${String(fd)}`));
+    if (target !== undefined) targets.set(fd, target);
+  }
+  return targets;
+}
+
 function readStat(directory: string): LiveProcess | undefined {
   const stat = read(`${directory}/stat`);
   if (stat === '') return undefined;
@@ -81,7 +126,7 @@ function readStat(directory: string): LiveProcess | undefined {
   if (state === 'X' || (state === 'Z' && Number(fields[STAT.threads]) <= 1)) return undefined;
   return {
     id: Number.parseInt(stat),
-    startTime: fields[STAT.startTime],
+    startTime: Number(fields[STAT.startTime]),
     isStopped: state === 'T',
     parent: Number(parent),
     group: Number(group),

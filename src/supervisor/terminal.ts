@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isatty } from 'node:tty';
+import { unusedFds } from './descriptors.ts';
 import { liveProcess, selfAndParent, type LiveProcess } from './procfs.ts';
+import { psColumns } from './ps.ts';
 import type { CommandLine } from './watchdog/watchdog-messages.ts';
 
 /** How long to wait for the shell to move a command to the foreground. */
@@ -10,6 +12,9 @@ const FOREGROUND_TIMEOUT_MS = 1_000;
 /** The shell that runs a command in the terminal. This file may be missing, for example in minimal container images. */
 export const SHELL = '/bin/sh';
 
+/** The descriptors that {@link SHELL} needs besides those of the command. dash can name only those up to 9. */
+export const SHELL_FDS = unusedFds(3);
+
 /**
  * Chooses the command's stdin. The command takes over the terminal only if both stdin and stdout are terminals. In a
  * pipeline such as `leasehold exec ... | less`, the last program needs the terminal.
@@ -17,12 +22,16 @@ export const SHELL = '/bin/sh';
 export function inputOfCommand(): CommandLine['input'] {
   if (!isatty(0)) return 'inherit';
   if (!isForeground()) return 'none';
-  return isatty(1) && existsSync(SHELL) ? 'terminal' : 'inherit';
+  const hasShell = existsSync(SHELL) && SHELL_FDS.every((fd) => fd <= 9);
+  return isatty(1) && hasShell ? 'terminal' : 'inherit';
 }
 
 /** Whether this process is in the foreground of its terminal. `true` if unknown. */
 export function isForeground(): boolean {
-  return !isInBackground(selfAndParent().self);
+  const { self } = selfAndParent();
+  if (self) return !isInBackground(self);
+  const [group, foregroundGroup] = psColumns(process.pid, 'pgid', 'tpgid').match(/-?\d+/g) ?? [];
+  return group === foregroundGroup;
 }
 
 function isInBackground(one: LiveProcess | undefined): boolean {

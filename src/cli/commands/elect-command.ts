@@ -51,8 +51,8 @@ term: systems that the command writes to should reject lower tokens.
 When the leader is asked to resign
   by 'leasehold resign' or by a candidate with a higher --priority, the command
   gets SIGTERM and as much time as it needs: leasehold renews the term until the
-  command has ended. Its child processes get this SIGTERM too, even with
-  '--forward-to command'.
+  command has ended. Its child processes and daemons get this SIGTERM too, even
+  with '--forward-to command'.
 
 When the term is lost
   because no renewal succeeded for --renew-deadline, or because somebody took or
@@ -155,6 +155,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
   const crashDelayMs = crashDelayFor(times.leaseDuration, chosenCrashDelay(flags));
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
+  if (policy.ignoresHangup) signals.ignoreHangup();
   try {
     if (command.length === 0 && http === undefined) {
       throw invalid(

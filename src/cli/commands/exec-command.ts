@@ -13,6 +13,7 @@ import {
   open,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
+import { exit } from '../../cli-runtime/exit.ts';
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/command-guard.ts';
 import { exitCodeOfError, reasonOf } from '../../cli-runtime/exit-code-of.ts';
@@ -57,20 +58,20 @@ Put -- before the command, so that its flags are not taken for leasehold's.
 
 When leasehold gets a signal
   it forwards the signal to the command's process group, and keeps the lock
-  until the command has ended. Use '--forward-to command' for a tool that stops
-  its own child processes: SIGTERM would kill the providers of Terraform.
-  SIGTERM kills a shell at once, while its tool may still clean up. On Linux,
-  leasehold then keeps the lock for the processes that handle that SIGTERM, and
-  kills them after --cleanup-timeout. A second signal ends this wait.
+  until the command has ended. SIGTERM goes to the command first, and to its
+  group when it has exited, so Terraform can stop its own providers. The group
+  of a shell gets it at once. On Linux, leasehold keeps the lock for the
+  processes that handle that SIGTERM, and kills them after --cleanup-timeout.
+  A second signal ends this wait.
 
 When the lock is lost
   The lock is lost if renewals fail for 80% of the TTL, or if somebody deletes
   the Lease. The command then gets SIGTERM. SIGKILL follows after another 10%
   of the TTL, before anybody else can hold the lock. A watchdog process sends
   these signals, even if leasehold itself is killed, stopped or stalled.
-  It cannot reach processes that left the session (setsid) or run as another
-  user (sudo). docs/reference/processes.md#limits lists all such limits. On
-  Windows it cannot work, so leasehold exec refuses to start: use WSL.
+  They reach its daemons too, but no process of another user (sudo).
+  docs/reference/processes.md#limits lists all such limits. On Windows the
+  watchdog cannot work, so leasehold exec refuses to start: use WSL.
   With the default TTL, the command outlasts an outage of about 3 minutes.
 
 When --timeout passes behind a dead holder
@@ -96,7 +97,7 @@ Examples
   leasehold exec --try nightly-report -n jobs -- ./report.sh  # or skip
   leasehold exec --metadata change=CHG-4711 db -- ./migrate
   leasehold exec web --timeout 30m -- sh -c './deploy && ./test'
-  leasehold exec infra --forward-to command -- terraform apply
+  leasehold exec infra -- terraform apply
   leasehold exec load-tests --permits 3 -- ./load-test   # three at a time
   kubectl leasehold exec maintenance -- bash             # an interactive shell
 
@@ -169,6 +170,7 @@ async function execute(
   const messages = new WaitMessages(name, flags);
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
+  if (policy.ignoresHangup) signals.ignoreHangup();
   const guard = new CommandGuard(ttlMs * MARGIN, policy, crashDelayMs + lockDelayMs);
   try {
     const options = { ttl: flags.ttl, crashDelay: flags.crashDelay, ...messages.connectOptions };
@@ -246,7 +248,7 @@ async function runHolding(
   if (code === undefined) {
     // Exit soon even if `close()` hangs on an unresponsive API server. The session expires anyway once this process has
     // exited.
-    setTimeout(() => process.exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();
+    setTimeout(() => exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();
     return EXIT.lost;
   }
   await held.release();

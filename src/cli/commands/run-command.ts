@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { becomeSupervisor } from '../../supervisor/become-supervisor.ts';
+import { losesDescriptorsOnExec } from '../../supervisor/descriptors.ts';
 
 const MANUAL = `
 Use it for the command of a container, after a small init such as tini:
@@ -28,8 +29,9 @@ Child processes
   of the command are not monitored. With 'npm start' or 'sh -c' the application
   is such a child: leasehold run prints a warning, and the application's locks
   expire by TTL. Start the program directly, or use exec in the script. The
-  program must run as the same user as leasehold run. Child processes might
-  keep working for a moment after the command has died.
+  program must run as the same user as leasehold run.
+  If the command dies with a lock, its child processes get SIGTERM, and SIGKILL
+  after the crash delay. Only then does the wait for the release begin.
 
 The API server
   must be the one that the command uses. leasehold run connects to it with its
@@ -59,7 +61,7 @@ export function addRunCommand(program: Command): void {
 }
 
 async function run(words: readonly string[]): Promise<number> {
-  becomeSupervisor(words);
+  if (!losesDescriptorsOnExec()) becomeSupervisor(words);
   const { superviseCommand } = await import('../../supervisor/application.ts');
   return superviseCommand(words, process.env);
 }

@@ -1,10 +1,11 @@
 import { Option, type Command } from 'commander';
 import { milliseconds } from '../../util/duration.ts';
+import { isUnderNohup } from '../../supervisor/nohup.ts';
 import type { SignalPolicy } from '../../supervisor/watchdog/watchdog-messages.ts';
 
 /** The flags of `exec` and `elect` that control how their command is cancelled. */
 export interface SignalFlags {
-  readonly forwardTo: SignalPolicy['forwardTo'];
+  readonly forwardTo?: SignalPolicy['forwardTo'];
   readonly cleanupTimeout: string;
 }
 
@@ -16,10 +17,8 @@ export function addSignalOptions(command: Command): Command {
     .addOption(
       new Option(
         '--forward-to <target>',
-        "forward signals to the command's process group, or to the command alone",
-      )
-        .choices(['group', 'command'])
-        .default('group'),
+        "forward signals to the command's process group, or to the command alone (default: the group, but SIGTERM first to a command that is no shell)",
+      ).choices(['group', 'command']),
     )
     .option(
       '--cleanup-timeout <duration>',
@@ -30,5 +29,6 @@ export function addSignalOptions(command: Command): Command {
 
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
 export function signalPolicyOf({ forwardTo, cleanupTimeout }: SignalFlags): SignalPolicy {
-  return { forwardTo, cleanupTimeoutMs: milliseconds(cleanupTimeout, '--cleanup-timeout') };
+  const cleanupTimeoutMs = milliseconds(cleanupTimeout, '--cleanup-timeout');
+  return { forwardTo, cleanupTimeoutMs, ignoresHangup: isUnderNohup() };
 }

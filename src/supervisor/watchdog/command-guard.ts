@@ -12,7 +12,6 @@ import { TerminalJob } from './terminal-job.ts';
 import { WATCHDOG } from '../../cli-runtime/programs.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import {
-  REPORTS_FD,
   machineNow,
   type CommandLine,
   type Deadline,
@@ -22,6 +21,9 @@ import {
 } from './watchdog-messages.ts';
 import type { SignalHandling, SignalReceiver } from '../../cli-runtime/signal-receiver.ts';
 import { invalid } from '../../util/errors.ts';
+import { INHERITED_FDS, unusedFds } from '../descriptors.ts';
+import { withNohup } from '../nohup.ts';
+import { stdioWith } from '../stdio.ts';
 import { canBeResumed, inputOfCommand } from '../terminal.ts';
 
 /** The lock or the term that must be held while the command runs. */
@@ -44,6 +46,8 @@ const MIN_POLL_MS = 10;
 /** How long to search for the command's processes if the watchdog dies before reporting the command's PID. */
 const UNREPORTED_START_MS = 500;
 const MAX_POLL_MS = 1_000;
+/** The watchdog's descriptors for our messages, and for the reports of the helper shell. */
+const [IPC_FD = 0, REPORTS_FD = 0] = unusedFds(2);
 
 /**
  * Throws on Windows. Windows has no process groups, so the watchdog could not stop a command that has lost its lock.
@@ -100,7 +104,7 @@ export class CommandGuard implements SignalReceiver {
       // Do not pass Node options such as --inspect to the watchdog. NODE_OPTIONS is removed above, because those
       // options are meant for the command.
       execArgv: ['--no-warnings'],
-      stdio: ['inherit', 'inherit', 'inherit', 'ipc', 'pipe'],
+      stdio: stdioWith(INHERITED_FDS, { [IPC_FD]: 'ipc', [REPORTS_FD]: 'pipe' }),
       // In its own Unix session, the watchdog gets no signal that is meant for our process group or our terminal. One
       // such signal could otherwise kill or stop both processes.
       detached: true,
@@ -120,11 +124,14 @@ export class CommandGuard implements SignalReceiver {
    * @returns the exit code; undefined if the command was terminated because the lock or term was lost
    */
   async run(
-    [command = '', ...commandArguments]: readonly string[],
+    words: readonly string[],
     variables: Readonly<Record<string, string>>,
     protection: Protection,
     signals: SignalHandling,
   ): Promise<number | undefined> {
+    const [command = '', ...commandArguments] = this.#policy.ignoresHangup
+      ? withNohup(words)
+      : words;
     this.#protection = protection;
     this.#sent = this.#deadline();
     this.#start({
@@ -132,6 +139,7 @@ export class CommandGuard implements SignalReceiver {
       arguments: commandArguments,
       environment: { ...process.env, ...variables },
       input: inputOfCommand(),
+      descriptors: INHERITED_FDS,
       ...this.#origin,
       ...this.#policy,
     });
@@ -190,14 +198,16 @@ export class CommandGuard implements SignalReceiver {
       if (reports.destroyed) return;
       try {
         this.#job = new TerminalJob(line, reports);
-        this.#job.exited.catch(fail);
+        this.#job.exited.then(() => this.#send({ type: 'helper-exited' }), fail);
       } catch (error) {
         fail(error as NodeJS.ErrnoException);
       }
       if (this.#job?.helper === undefined) return;
     }
     this.#starting = true;
-    this.#send({ type: 'start', line, deadline: this.#sent, helper: this.#job?.helper });
+    const id = this.#job?.helper;
+    const helper = id === undefined ? undefined : { id, reportsFd: REPORTS_FD };
+    this.#send({ type: 'start', line, deadline: this.#sent, helper });
   }
 
   #receive(message: FromWatchdog): void {
@@ -286,7 +296,7 @@ export class CommandGuard implements SignalReceiver {
   async #onWatchdogExit(): Promise<void> {
     const killAt = this.#killAt ?? this.#latestKillAt;
     const end = (group: number): Promise<void> =>
-      new CommandProcesses(group, this.#origin).end(() => machineNow() >= killAt);
+      new CommandProcesses(group, this.#origin).endWithDetached(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
     // The watchdog may have started the command and then died before reporting the command's PID. Find the command's
     // processes by their mark.

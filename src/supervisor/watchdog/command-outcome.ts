@@ -1,5 +1,6 @@
 import { notStarted, reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { CRASH_EXIT_CODES, EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
+import { markInterrupted, signalGroupAtExit } from '../../cli-runtime/exit.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import type { FromWatchdog } from './watchdog-messages.ts';
 
@@ -18,7 +19,7 @@ export function hasCrashed(ending: CommandOutcome): boolean {
   return CRASH_EXIT_CODES.has(signal === null ? (code ?? 0) : exitCodeOfSignal(signal));
 }
 
-/** Prints the reason unless the command exited by itself. Returns undefined if the lock or term was lost. */
+/** Prints the reason unless the command exited by itself, and prepares our own exit. Returns undefined if the lock or term was lost. */
 export function exitCodeOf(
   ending: CommandOutcome,
   command: string,
@@ -33,6 +34,8 @@ export function exitCodeOf(
           'terminated the processes that the command had left running, before releasing the lock',
         );
       }
+      if (ending.keyboardSignal) signalGroupAtExit(ending.keyboardSignal);
+      if (ending.signal === 'SIGINT') markInterrupted();
       return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
     case 'terminated':
       printMessage(`${reasonOf(protectedBy)}; the command was ended`);

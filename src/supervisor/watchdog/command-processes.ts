@@ -1,38 +1,54 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { environmentOf, hasProcfs, liveProcess, processIds, type LiveProcess } from '../procfs.ts';
+import { ProcessTree } from '../process-tree.ts';
+import {
+  environmentOf,
+  liveProcess,
+  liveProcesses,
+  processIds,
+  showsAllProcesses,
+  type LiveProcess,
+} from '../procfs.ts';
 import type { CommandOrigin } from './watchdog-messages.ts';
+
+/** Tells a nested watchdog to kill its command at once. A process without a handler ignores this signal. */
+export const KILL_NOW = 'SIGURG';
 
 const POLL_MS = 10;
 /**
- * Without `/proc`, a zombie looks like a live process, and in a container nobody may ever reap it. So a process group
- * counts as gone this long after its SIGKILL.
+ * Unless `/proc` shows all processes, a zombie looks like a live one, and in a container nobody may ever reap it. So a
+ * process group then counts as gone this long after its SIGKILL.
  */
 const KILLED_GROUP_MS = 1_000;
-/**
- * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
- */
+/** Prefix of the environment variable that marks the processes of a command. */
 const MARK_PREFIX = 'LEASEHOLD_UNDER_';
 /**
  * The environment variable that identifies a watchdog process. Its value is the Unix session ID of the `leasehold exec`
  * that started the watchdog. The command does not inherit it.
  */
 const EXEC_SESSION_VARIABLE = 'LEASEHOLD_WATCHES_IN';
+/** The same for the process group of that `leasehold exec`. */
+const EXEC_GROUP_VARIABLE = 'LEASEHOLD_WATCHES_FOR';
 
 /**
  * Finds and signals the processes of a command. This covers the command's process group, and the groups of any shell
  * jobs that the command has started.
  *
- * A process that has left the Unix session, as with `setsid`, is excluded. The watchdog of a nested `leasehold exec` is
- * included, because that watchdog lives as long as the nested command.
+ * A detached process, which has left the Unix session as with `setsid`, counts only for {@link endWithDetached}. The
+ * watchdog of a nested `leasehold exec` always counts, because that watchdog lives as long as the nested command.
  */
 export class CommandProcesses {
   readonly #group: number;
   readonly #origin: CommandOrigin;
+  readonly #tree = new ProcessTree();
+  /** The process groups of the last search. */
+  #knownGroups: readonly number[];
+  #includesDetached = false;
 
   /** @param group - the command's process group, which equals the PID of its first process */
   constructor(group: number, origin: CommandOrigin) {
     this.#group = group;
     this.#origin = origin;
+    this.#knownGroups = [group];
   }
 
   get group(): number {
@@ -46,7 +62,8 @@ export class CommandProcesses {
   /** Whether the command, or one of its shell jobs, is known to be in the foreground of a terminal. */
   get hasTerminal(): boolean {
     const foreground = liveProcess(this.#group)?.foregroundGroup;
-    return foreground !== undefined && this.list([foreground]).length > 0;
+    if (foreground === undefined || foreground === this.#origin.exec?.group) return false;
+    return foreground === this.#group || isMarked(foreground, this.#origin.mark);
   }
 
   /** Whether the process is still running in the command's process group, where our signals reach it. */
@@ -98,11 +115,19 @@ export class CommandProcesses {
     if (!hasExited) await this.kill();
   }
 
+  /** Like {@link end}, but also ends detached processes. Only a command that ends by itself may leave a daemon behind. */
+  endWithDetached(isLate: () => boolean): Promise<void> {
+    this.#includesDetached = true;
+    return this.end(isLate);
+  }
+
   /** Sends SIGTERM, and resolves with whether all processes have exited before the deadline. */
   async #terminate(isLate: () => boolean): Promise<boolean> {
     const groups = this.#groups();
+    // A nested `leasehold exec` forwards SIGTERM itself. Many programs exit without cleanup on a second one.
+    const receivers = groups.filter((group) => !this.#isGuardedByOther(group));
     if (isLate()) return false;
-    for (const group of groups) signalGroup(group, 'SIGTERM');
+    for (const group of receivers) signalGroup(group, 'SIGTERM');
     // Send SIGCONT too, because a suspended process cannot handle SIGTERM.
     for (const group of groups) signalGroup(group, 'SIGCONT');
     while (!isLate()) {
@@ -112,58 +137,83 @@ export class CommandProcesses {
     return false;
   }
 
+  /** Whether the process group is in the Unix session of a command that a nested watchdog has started. */
+  #isGuardedByOther(group: number): boolean {
+    const session = liveProcess(group)?.session;
+    if (session === undefined || session === this.#group || session === this.#origin.exec?.session)
+      return false;
+    const parent = liveProcess(session)?.parent;
+    return parent !== undefined && isWatchdog(parent);
+  }
+
   /** Sends SIGKILL, and resolves when all processes have exited. */
   async kill(): Promise<void> {
     // Kill the known group before searching for others, because scanning `/proc` is slow on an overloaded machine.
     this.signal('SIGKILL');
     const goneAt = performance.now() + KILLED_GROUP_MS;
-    const hasOnlyZombies = (): boolean =>
-      !hasProcfs() && performance.now() >= goneAt && stateOf(-this.#group) === 'there';
-    while (this.running && !hasOnlyZombies()) {
+    while (this.running) {
       for (const group of this.#groups()) {
-        // Do not kill the watchdog of a nested `leasehold exec`. That watchdog still has to kill the nested command,
-        // and then exits by itself. Send SIGCONT instead, in case the watchdog is suspended.
-        signalGroup(group, isWatchdog(group) ? 'SIGCONT' : 'SIGKILL');
+        if (isWatchdog(group)) killCommandOf(group);
+        else signalGroup(group, 'SIGKILL');
       }
+      if (!showsAllProcesses() && performance.now() >= goneAt && !this.#isProvenAlive()) return;
       await delay(POLL_MS);
     }
   }
 
+  /** Whether a process lives that cannot be a zombie, or a group of another user that has survived our SIGKILL. */
+  #isProvenAlive(): boolean {
+    return stateOf(-this.#group) === 'foreign' || this.list().length > 0 || this.list().length > 0;
+  }
+
   /** Returns the command's process groups that have a live process. */
-  #groups(): number[] {
-    const state = stateOf(-this.#group);
-    if (!hasProcfs()) return state === 'gone' ? [] : [this.#group];
+  #groups(): readonly number[] {
     const found = this.list().map(({ group }) => group);
-    // The command's process group is still running, but now belongs to another user. `/proc` may hide such a group, so
-    // add the group explicitly.
-    if (state === 'foreign') found.push(this.#group);
-    return [...new Set(found)];
+    // Signals reach the processes that `/proc` does not show. It may always hide those of another user.
+    const unseen = showsAllProcesses()
+      ? [this.#group].filter((group) => stateOf(-group) === 'foreign')
+      : this.#knownGroups.filter((group) => stateOf(-group) !== 'gone');
+    return (this.#knownGroups = [...new Set([...found, ...unseen])]);
   }
 
   /** Returns the command's live processes. Returns an empty array without `/proc`. */
-  list(ids: readonly number[] = processIds()): LiveProcess[] {
+  list(): LiveProcess[] {
     const { mark, exec } = this.#origin;
-    const belongsToCommand = ({ id, group, session }: LiveProcess): boolean => {
-      if (group === this.#group || session === this.#group) return true;
-      // In a terminal, the Unix session also contains the other jobs of the user's shell. So include only processes
-      // that have the environment variable `mark`.
-      if (session === exec?.session) return group !== exec.group && isMarked(id, mark);
-      if (session !== id || !isMarked(id, mark)) return false;
-      // The process with this `id` may be the watchdog of a nested `leasehold exec`. Count such a watchdog as part of
-      // the command only if the nested `leasehold exec` runs in the command's Unix session.
-      const watched = execSessionOf(id);
-      return watched !== undefined && (watched === this.#group || watched === exec?.session);
-    };
-    return ids.flatMap((id) => {
-      const process = liveProcess(id);
-      return process && belongsToCommand(process) ? process : [];
-    });
+    if (!exec) return [];
+    const isInside = ({ group, session }: LiveProcess): boolean =>
+      group === this.#group || session === this.#group;
+    /** Whether the process is the watchdog of a `leasehold exec` in the command's own group or Unix session. */
+    const watchesInside = ({ id, session }: LiveProcess): boolean =>
+      session === id &&
+      [EXEC_SESSION_VARIABLE, EXEC_GROUP_VARIABLE].some(
+        (name) => numberIn(id, name) === this.#group,
+      );
+    // In a terminal, the Unix session also contains the other jobs of the user's shell.
+    const candidates = liveProcesses().filter(
+      ({ group, startTime }) => group !== exec.group && startTime >= exec.startTime,
+    );
+    // Reading an environment is slow, so skip those that cannot count.
+    const mayCount = ({ id, session }: LiveProcess): boolean =>
+      this.#includesDetached || session === exec.session || session === id;
+    const isRoot = (one: LiveProcess): boolean =>
+      isInside(one) || (mayCount(one) && isMarked(one.id, mark)) || watchesInside(one);
+    return this.#tree.search(candidates, isRoot).filter(
+      (one) =>
+        isInside(one) ||
+        one.session === exec.session ||
+        watchesInside(one) ||
+        (one.session === one.id && numberIn(one.id, EXEC_SESSION_VARIABLE) === exec.session) ||
+        // We cannot end the daemon of another user, and must not wait for it forever.
+        (this.#includesDetached && stateOf(one.id) === 'there'),
+    );
   }
 }
 
 /** Returns the origin of a command that this process is about to start. The value of the mark is 1. */
 export function ownOrigin(): CommandOrigin {
-  return { mark: `${MARK_PREFIX}${String(process.pid)}`, exec: liveProcess(process.pid) };
+  // The time keeps the mark apart from that of a daemon which an earlier command has left behind.
+  const mark = `${MARK_PREFIX}${String(process.pid)}_${String(process.hrtime.bigint())}`;
+  return { mark, exec: liveProcess(process.pid) };
 }
 
 /**
@@ -175,7 +225,11 @@ export function isNested(): boolean {
 }
 
 export function watchdogVariables(): Record<string, string> {
-  return { [EXEC_SESSION_VARIABLE]: String(liveProcess(process.pid)?.session) };
+  const self = liveProcess(process.pid);
+  return {
+    [EXEC_SESSION_VARIABLE]: String(self?.session),
+    [EXEC_GROUP_VARIABLE]: String(self?.group),
+  };
 }
 
 /**
@@ -186,7 +240,13 @@ export function groupsMarked(mark: string): number[] {
 }
 
 export function isWatchdog(id: number): boolean {
-  return execSessionOf(id) !== undefined;
+  return numberIn(id, EXEC_SESSION_VARIABLE) !== undefined;
+}
+
+/** Makes a nested watchdog kill its command, even if it is suspended. The watchdog then exits by itself. */
+export function killCommandOf(watchdog: number): void {
+  sendSignal(watchdog, KILL_NOW);
+  sendSignal(watchdog, 'SIGCONT');
 }
 
 /** Signals each process, except nested watchdogs, which must live until they have ended their own command. */
@@ -221,12 +281,8 @@ function isMarked(id: number, mark: string): boolean {
   return environmentOf(id).includes(`${mark}=1`);
 }
 
-/**
- * Returns the Unix session ID of the `leasehold exec` that started this watchdog process. Returns undefined if the
- * process is not a watchdog.
- */
-function execSessionOf(id: number): number | undefined {
-  const start = `${EXEC_SESSION_VARIABLE}=`;
-  const variable = environmentOf(id).find((one) => one.startsWith(start));
-  return variable === undefined ? undefined : Number(variable.slice(start.length));
+/** Returns the value of one of a watchdog's variables. Returns undefined if the process is not a watchdog. */
+function numberIn(id: number, name: string): number | undefined {
+  const variable = environmentOf(id).find((one) => one.startsWith(`${name}=`));
+  return variable === undefined ? undefined : Number(variable.slice(name.length + 1));
 }

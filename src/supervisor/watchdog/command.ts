@@ -1,19 +1,34 @@
 import { spawn } from 'node:child_process';
 import { Socket } from 'node:net';
+import { basename } from 'node:path';
+import type { KeyboardSignal } from '../../cli-runtime/exit.ts';
 import { exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
-import { argumentsOf } from '../procfs.ts';
+import { argumentsOf, ignoresSignal, programOf } from '../procfs.ts';
+import { psColumns } from '../ps.ts';
+import { stdioWith } from '../stdio.ts';
 import { Cancellation } from './cancellation.ts';
 import { CommandProcesses, sendSignal } from './command-processes.ts';
 import { endLeftovers } from './leftovers.ts';
 import {
   HELPER_NAME,
-  REPORTS_FD,
   type CommandLine,
   type FromWatchdog,
+  type Helper,
 } from './watchdog-messages.ts';
 
 /** After a forwarded SIGTERM, each of these signals ends the wait for the cleanup. */
 const INTERRUPTS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'];
+
+/** A login shell has a leading dash. */
+const SHELLS = /^-?(?:(?:a|ba|c|da|fi|k|mk|tc|z)?sh|busybox)$/;
+
+const KILLED: FromWatchdog = {
+  type: 'ended',
+  code: null,
+  signal: 'SIGKILL',
+  leftovers: false,
+  keyboardSignal: undefined,
+};
 
 interface CommandDeps {
   readonly send: (message: FromWatchdog) => void;
@@ -33,16 +48,23 @@ export class Command {
   /** Signals to forward as soon as the command's process group exists. */
   readonly #pendingSignals: NodeJS.Signals[] = [];
   #cancellation: Cancellation | undefined;
+  readonly #forwarded = new Set<NodeJS.Signals>();
   #hasSecondSignal = false;
+  /** Whether SIGTERM has gone to the main process, and not yet to its group. */
+  #owesSigterm = false;
+  #hasExited = false;
+  #reports: Socket | undefined;
+  #keyboardSignal: KeyboardSignal | undefined;
   #ending = false;
+  #endsAsCrash = false;
 
-  /** @param helper - the PID of the helper shell, if leasehold starts the command in the terminal */
-  constructor(line: CommandLine, helper: number | undefined, deps: CommandDeps) {
+  /** @param helper - given if leasehold starts the command in the terminal */
+  constructor(line: CommandLine, helper: Helper | undefined, deps: CommandDeps) {
     this.#line = line;
     this.#deps = deps;
-    this.#helper = helper;
+    this.#helper = helper?.id;
     if (helper === undefined) this.#startInOwnSession();
-    else this.#followHelper();
+    else this.#followHelper(helper);
   }
 
   get ending(): boolean {
@@ -61,15 +83,20 @@ export class Command {
 
   signal(signal: NodeJS.Signals): void {
     const processes = this.#processes;
-    const isJobControl = signal === 'SIGSTOP' || signal === 'SIGCONT';
-    if (!processes) this.#pendingSignals.push(signal);
-    else if (this.#line.forwardTo === 'command' && !isJobControl)
-      processes.signalMainProcess(signal);
-    else {
-      if (this.#cancellation) this.#hasSecondSignal ||= INTERRUPTS.includes(signal);
-      else if (signal === 'SIGTERM') this.#cancellation = new Cancellation(processes);
-      processes.signal(signal);
+    if (!processes) {
+      this.#pendingSignals.push(signal);
+      return;
     }
+    const { forwardTo } = this.#line;
+    const isJobControl = signal === 'SIGSTOP' || signal === 'SIGCONT';
+    this.#hasSecondSignal ||= this.#forwarded.has('SIGTERM') && INTERRUPTS.includes(signal);
+    this.#forwarded.add(signal);
+    if (forwardTo === 'command' && !isJobControl) processes.signalMainProcess(signal);
+    else if (signal !== 'SIGTERM') processes.signal(signal);
+    else if (forwardTo === undefined && !this.#hasExited && mayStopChildren(processes.group)) {
+      this.#owesSigterm = true;
+      processes.signalMainProcess(signal);
+    } else this.#cancelGroup(processes);
   }
 
   /**
@@ -86,6 +113,18 @@ export class Command {
     }
   }
 
+  /** Lets the sentinel in the command's process group exit. Call this when the helper shell is done. */
+  dismissSentinel(): void {
+    this.#reports?.end();
+    // SIGSTOP may have stopped the sentinel. After the deadline, no process may continue.
+    if (!this.#ending && !this.#deps.isLate()) this.#processes?.signal('SIGCONT');
+  }
+
+  /** Makes a termination that has not begun count as a crash. The lock is still valid, and needs its crash delay. */
+  countAsCrash(): void {
+    this.#endsAsCrash ||= !this.#ending;
+  }
+
   /** Terminates the command, and notifies `leasehold exec` when all its processes have exited. */
   terminate(): void {
     if (this.#ending) return;
@@ -95,13 +134,13 @@ export class Command {
 
   /** A new Unix session also gives the command its own process group. */
   #startInOwnSession(): void {
-    const { command, arguments: words, environment, mark, input } = this.#line;
+    const { command, arguments: words, environment, mark, input, descriptors } = this.#line;
     const fail = ({ code = '', message }: NodeJS.ErrnoException): void =>
       this.#deps.send({ type: 'failed', code, message });
     try {
       const child = spawn(command, words, {
         env: { ...environment, [mark]: '1' },
-        stdio: [input === 'none' ? 'ignore' : 'inherit', 'inherit', 'inherit'],
+        stdio: stdioWith(descriptors, input === 'none' ? { 0: 'ignore' } : {}),
         detached: true,
       });
       if (child.pid === undefined) child.on('error', fail);
@@ -115,25 +154,41 @@ export class Command {
   }
 
   /** Reads the reports of the helper shell, which `terminal-job.ts` describes. */
-  #followHelper(): void {
+  #followHelper({ reportsFd }: Helper): void {
     let text = '';
-    let status: number | null = null;
-    const reports = new Socket({ fd: REPORTS_FD, writable: false }).setEncoding('utf8');
+    let status = 'SIGKILL';
+    const reports = (this.#reports = new Socket({ fd: reportsFd }).setEncoding('utf8'));
     reports.on('data', (chunk: string) => {
       const lines = (text + chunk).split('\n');
       text = lines.pop() ?? '';
-      for (const [report, value] of lines.map((line) => line.split(' '))) {
-        if (report === 'exited') status = Number(value);
-        else if (this.#ending) continue;
+      for (const [report, value = ''] of lines.map((line) => line.split(' '))) {
+        if (report === 'exited') {
+          status = value;
+          this.dismissSentinel();
+        } else if (this.#ending) continue;
         else if (report === 'ready') this.#adopt(Number(value));
+        else if (report === 'keyboard') this.#onKeyboardSignal(value as KeyboardSignal);
         else this.#deps.send({ type: 'stopped', signal: Number(value) });
       }
     });
     reports.on('error', () => undefined);
     reports.on('close', () => {
       this.#helper = undefined;
-      void this.#exited(status, status === null ? 'SIGKILL' : null);
+      if (status.startsWith('SIG')) void this.#exited(null, status as NodeJS.Signals);
+      else void this.#exited(Number(status), null);
     });
+  }
+
+  #onKeyboardSignal(signal: KeyboardSignal): void {
+    // An interactive shell, which ignores SIGTTOU, also keeps the terminal's signals from its caller without leasehold.
+    const isInteractive = this.#processes && ignoresSignal(this.#processes.group, 'SIGTTOU');
+    if (!this.#forwarded.has(signal) && !isInteractive) this.#keyboardSignal = signal;
+  }
+
+  #cancelGroup(processes: CommandProcesses): void {
+    this.#owesSigterm = false;
+    this.#cancellation ??= new Cancellation(processes);
+    processes.signal('SIGTERM');
   }
 
   #adopt(group: number): void {
@@ -146,30 +201,44 @@ export class Command {
   }
 
   async #endAll(): Promise<void> {
-    await this.#processes?.end(this.#deps.isLate);
+    await this.#processes?.endWithDetached(this.#deps.isLate);
     // Wait until the direct child process is reaped, or it would remain as a zombie.
     await this.#reaped;
-    this.#deps.send({ type: 'terminated' });
+    this.#deps.send(this.#endsAsCrash ? KILLED : { type: 'terminated' });
   }
 
   async #exited(code: number | null, signal: NodeJS.Signals | null): Promise<void> {
+    this.#hasExited = true;
     const isEnding = (): boolean => this.#ending;
     if (isEnding()) return;
     const processes = this.#processes;
     // The helper shell reports the command's signal as an exit code.
     const diedOfSigterm =
       this.#line.input === 'terminal' ? code === exitCodeOfSignal('SIGTERM') : signal === 'SIGTERM';
+    const owesSigterm = this.#owesSigterm;
+    // After a freeze, another process may hold the lock, so no SIGTERM handler may start.
+    if (processes && owesSigterm && !this.#deps.isLate()) this.#cancelGroup(processes);
     const leftovers =
       processes !== undefined &&
       (await endLeftovers({
         processes,
         cleanupTimeoutMs: this.#line.cleanupTimeoutMs,
         cancellation: () =>
-          diedOfSigterm && !this.#hasSecondSignal ? this.#cancellation : undefined,
+          (diedOfSigterm || owesSigterm) && !this.#hasSecondSignal ? this.#cancellation : undefined,
         isEnding,
         isLate: this.#deps.isLate,
         report: this.#deps.send,
       }));
-    if (!isEnding()) this.#deps.send({ type: 'ended', code, signal, leftovers });
+    const keyboardSignal = this.#keyboardSignal;
+    if (!isEnding()) this.#deps.send({ type: 'ended', code, signal, leftovers, keyboardSignal });
   }
+}
+
+/**
+ * Whether a process may stop its own children on SIGTERM, as Terraform does. A shell does not, and neither is an unknown
+ * program trusted to.
+ */
+function mayStopChildren(id: number): boolean {
+  const program = programOf(id) || basename(psColumns(id, 'comm'));
+  return program !== '' && !SHELLS.test(program);
 }

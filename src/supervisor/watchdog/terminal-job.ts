@@ -2,17 +2,37 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
-import { SHELL, isForeground, isJob, untilForeground } from '../terminal.ts';
+import { stdioWith } from '../stdio.ts';
+import { SHELL, SHELL_FDS, isForeground, isJob, untilForeground } from '../terminal.ts';
+import { throughShell } from './exact-environment.ts';
 import { HELPER_NAME, type CommandLine } from './watchdog-messages.ts';
+
+const [REPORTS_FD = 0, CONTROL_FD = 0, ERRORS_FD = 0] = SHELL_FDS;
+const [REPORTS, CONTROL, ERRORS] = [String(REPORTS_FD), String(CONTROL_FD), String(ERRORS_FD)];
+
+/**
+ * Waits in the command's process group, and reports Ctrl-C or Ctrl-\ even if the command handles it. Exits when the
+ * watchdog shuts down its side of the socket.
+ *
+ * The sentinel must not be a child of the command, which may wait for all its children. So it kills its parent, a
+ * subshell. With `&`, dash and BusyBox would not let it trap these signals.
+ */
+const SENTINEL_SCRIPT = `
+trap "" USR1 USR2 TSTP TTIN TTOU
+trap "echo keyboard SIGINT; exit" INT
+trap "echo keyboard SIGQUIT; exit" QUIT
+kill -s KILL "$PPID"
+read -r _`;
 
 /**
  * Runs a command in its own process group, in the foreground of the terminal. Node cannot do that. A POSIX shell with
- * job control can, if the shell runs in the terminal's Unix session. `$1` is the mark, and the rest is the command.
+ * job control can, if the shell runs in the terminal's Unix session. `$1` is the sentinel's script, `$2` is the
+ * mark, and the rest is the command.
  *
- * - Descriptor 3 leads to the watchdog, which so learns of the command's exit even if leasehold is stopped. It gets
- *   `ready PID`, `stopped SIGNAL` and `exited STATUS`.
- * - Descriptor 4 comes from leasehold: `go` starts the command, and `fg` or `bg` resumes it.
- * - Descriptor 5 is the command's stderr, because bash needs the terminal as its own.
+ * - `REPORTS` leads to the watchdog, which so learns of the command's exit even if leasehold is stopped. It gets
+ *   `ready PID`, `stopped SIGNAL`, `keyboard SIGNAL` and `exited STATUS`. It arrives as stdin, which makes it blocking.
+ * - `CONTROL` comes from leasehold: `go` starts the command, and `fg` or `bg` resumes it.
+ * - `ERRORS` is the command's stderr, because bash needs the terminal as its own.
  *
  * On a normal exit, the helper gives the terminal to the process group of leasehold. If the user's shell has the
  * terminal by then, its next read fails, and it exits. So unless the job was in the foreground, the helper ends by
@@ -26,28 +46,42 @@ import { HELPER_NAME, type CommandLine } from './watchdog-messages.ts';
  * - `status` is preset, because a job that dies of SIGINT ends the script.
  * - `wait` gets no stderr, through which it would take the terminal.
  *
+ * dash and BusyBox send themselves SIGINT if the job dies of it. That tells its death from an exit with 130.
+ *
  * A status from 145 to 150 means a suspended job, if the job is still listed. dash lists a finished job one more time.
  */
 const HELPER_SCRIPT = `
+exec ${REPORTS}<&0 <&2
 set -m
 ${SHELL} -c '
-  echo "ready $$" >&3
-  exec 3>&-
-  read -r _ <&4 || exit 1
-  export "$1=1"
-  shift
-  exec "$@" 2>&5 4<&- 5>&-' leasehold "$@" &
+  { (${SHELL} -c "$1" <&${REPORTS} >&${REPORTS}; exit); } 2>/dev/null
+  echo "ready $$" >&${REPORTS}
+  exec ${REPORTS}>&-
+  read -r _ <&${CONTROL} || exit 1
+  export "$2=1"
+  shift 2
+  exec "$@" 2>&${ERRORS} ${CONTROL}<&- ${ERRORS}>&-' leasehold "$@" &
 trap '' HUP INT QUIT TERM USR1 USR2 PIPE TSTP
 trap 'report exited "$status"' EXIT
-report() { echo "$*" 2>/dev/null >&3; }
+report() { echo "$*" 2>/dev/null >&${REPORTS}; }
 is_listed() { jobs %% >/dev/null 2>&1; }
 follow() {
-  status=130
-  if [ "$1" = fg ]; then fg >/dev/null; else bg >/dev/null; wait %% 2>/dev/null; fi
+  status=SIGINT interrupted=
+  if [ "$1" = fg ]; then
+    trap interrupted=yes INT
+    fg >/dev/null
+  else
+    bg >/dev/null
+    wait %% 2>/dev/null
+  fi
   status=$?
-  if [ "$status" -ge 145 ] && [ "$status" -le 150 ] && is_listed && is_listed; then
+  trap '' INT
+  if [ "$status$interrupted" = 130yes ]; then
+    status=SIGINT
+    exit
+  elif [ "$status" -ge 145 ] && [ "$status" -le 150 ] && is_listed && is_listed; then
     report stopped "$((status - 128))"
-    read -r where <&4 && follow "$where"
+    read -r where <&${CONTROL} && follow "$where"
   elif [ "$1" = fg ]; then
     exit
   else
@@ -77,12 +111,25 @@ export class TerminalJob {
    * @throws Error if `spawn()` fails synchronously, as when there are too many arguments
    */
   constructor(line: CommandLine, reports: Socket) {
-    const words = [line.mark, line.command, ...line.arguments];
-    this.#helper = spawn(SHELL, ['-c', HELPER_SCRIPT, HELPER_NAME, ...words], {
-      env: line.environment,
-      stdio: ['inherit', 'inherit', 0, reports, 'pipe', 2],
+    const { words, environment } = throughShell({
+      words: [line.command, ...line.arguments],
+      environment: { ...line.environment, [line.mark]: '1' },
     });
-    // The watchdog detects the helper's exit by the end of that socket.
+    this.#helper = spawn(
+      SHELL,
+      ['-c', HELPER_SCRIPT, HELPER_NAME, SENTINEL_SCRIPT, line.mark, ...words],
+      {
+        // With the mark, the helper would count as a process of the command.
+        env: { ...environment, [line.mark]: undefined },
+        stdio: stdioWith(line.descriptors, {
+          0: reports,
+          2: 0,
+          [CONTROL_FD]: 'pipe',
+          [ERRORS_FD]: 2,
+        }),
+      },
+    );
+    // The watchdog detects the exit of the helper and the sentinel by the end of that socket.
     reports.destroy();
     this.exited = new Promise((resolve, reject) => {
       this.#helper.once('exit', () => resolve()).on('error', reject);
@@ -135,6 +182,8 @@ export class TerminalJob {
 
   /** Undefined if the helper could not be started. */
   get #input(): Writable | undefined {
-    return this.#helper.pid === undefined ? undefined : (this.#helper.stdio[4] as Writable);
+    return this.#helper.pid === undefined
+      ? undefined
+      : (this.#helper.stdio[CONTROL_FD] as Writable);
   }
 }

@@ -1,6 +1,7 @@
-/** The watchdog's file descriptor on which the helper shell of a command in the terminal reports. */
-export const REPORTS_FD = 4;
-/** The `$0` of that helper shell, by which the watchdog of an outer `leasehold exec` recognizes it. */
+import type { KeyboardSignal } from '../../cli-runtime/exit.ts';
+import type { LiveProcess } from '../procfs.ts';
+
+/** The `$0` of the helper shell of a command in the terminal, by which the watchdog of an outer `leasehold exec` recognizes it. */
 export const HELPER_NAME = 'leasehold-terminal';
 
 /**
@@ -13,8 +14,13 @@ export interface Deadline {
 }
 
 export interface SignalPolicy {
-  /** Whether forwarded signals go to the command's process group, or only to its main process. */
-  readonly forwardTo: 'group' | 'command';
+  /**
+   * Whether forwarded signals go to the command's process group, or only to its main process. By default they go to the
+   * group, but a main process that is no shell gets SIGTERM first, and its group only after its exit.
+   */
+  readonly forwardTo: 'group' | 'command' | undefined;
+  /** Whether the command starts with SIGHUP ignored. */
+  readonly ignoresHangup: boolean;
   /** How long to wait for the processes that handle a forwarded SIGTERM, after it has killed the main process. */
   readonly cleanupTimeoutMs: number;
 }
@@ -29,8 +35,8 @@ export interface CleanupReport {
 export interface CommandOrigin {
   /** Name of an environment variable that only this command and its children have. */
   readonly mark: string;
-  /** The Unix session and process group of `leasehold exec`. Undefined without `/proc`. */
-  readonly exec: { readonly session: number; readonly group: number } | undefined;
+  /** The process of `leasehold exec`. Undefined without `/proc`. */
+  readonly exec: LiveProcess | undefined;
 }
 
 export interface CommandLine extends SignalPolicy, CommandOrigin {
@@ -46,6 +52,15 @@ export interface CommandLine extends SignalPolicy, CommandOrigin {
    * - `inherit`: the command reads the stdin of leasehold.
    */
   readonly input: 'terminal' | 'inherit' | 'none';
+  /** The descriptors above 2 that the command inherits. The watchdog has them under the same numbers. */
+  readonly descriptors: readonly number[];
+}
+
+/** The shell that starts a command in the terminal. */
+export interface Helper {
+  readonly id: number;
+  /** The watchdog's descriptor on which that shell reports. */
+  readonly reportsFd: number;
 }
 
 export type ToWatchdog =
@@ -53,9 +68,9 @@ export type ToWatchdog =
       readonly type: 'start';
       readonly line: CommandLine;
       readonly deadline: Deadline;
-      /** The PID of the helper shell, if that starts the command in the terminal. */
-      readonly helper: number | undefined;
+      readonly helper: Helper | undefined;
     }
+  | { readonly type: 'helper-exited' }
   | { readonly type: 'extend'; readonly deadline: Deadline }
   /** Terminate the command. While the lock is valid, later `extend` messages can still postpone the SIGKILL. */
   | { readonly type: 'end'; readonly killAt: number }
@@ -77,6 +92,8 @@ export type FromWatchdog =
       readonly signal: NodeJS.Signals | null;
       /** Whether the watchdog had to terminate processes that the command left behind. */
       readonly leftovers: boolean;
+      /** A signal of the terminal that has reached the command, but not the process group of `leasehold exec`. */
+      readonly keyboardSignal: KeyboardSignal | undefined;
     };
 
 /**

@@ -1,5 +1,5 @@
 import { systemClock } from '../../kube/system-clock.ts';
-import { isNested } from './command-processes.ts';
+import { KILL_NOW, isNested } from './command-processes.ts';
 import { Command } from './command.ts';
 import {
   machineNow,
@@ -7,6 +7,7 @@ import {
   type FromWatchdog,
   type ToWatchdog,
 } from './watchdog-messages.ts';
+import { exit } from '../../cli-runtime/exit.ts';
 import { FORWARDED_SIGNALS } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 
@@ -40,6 +41,9 @@ function receive(message: ToWatchdog): void {
       if (clock.now() >= deadline.validUntil) send({ type: 'terminated' });
       else command = new Command(message.line, message.helper, { send, isLate });
       watch();
+      break;
+    case 'helper-exited':
+      command?.dismissSentinel();
       break;
     case 'extend':
       if (mayExtendDeadline()) deadline = toOwnClock(message.deadline);
@@ -107,13 +111,19 @@ function send(message: FromWatchdog): void {
     return;
   }
   process.send?.(message, () => {
-    if (last) process.exit();
+    if (last) exit();
   });
 }
 
 process.on('message', receive);
+process.on(KILL_NOW, () => {
+  if (!command) exit();
+  isEndRequested = false;
+  command.countAsCrash();
+  terminate(clock.now());
+});
 process.on('disconnect', () => {
-  if (!command) process.exit();
+  if (!command) exit();
   if (!command.ending)
     printMessage(
       'the leasehold process has died and cannot renew the lock: terminating the command',

@@ -81,7 +81,7 @@ describe('the documented permissions are sufficient', () => {
     expect(doctor.output).not.toMatch(/"level": "(bad|warning)",\s+"message": "[^"]*not permitted/);
     await held.release();
     await watching.printed(/ released +seen /);
-    expect(await watching.end('SIGINT')).toMatchObject({ code: 130 });
+    expect(await watching.end('SIGINT')).toMatchObject({ signal: 'SIGINT' });
     await leasehold.close();
   });
 

@@ -188,7 +188,7 @@ describe('a run that is cancelled on GitHub Actions while it waits', () => {
 
   test('leaves the queue with the command of the table', async () => {
     const { helm, step } = await cancelWaitingRun(stepOn('GitHub Actions', UPGRADE));
-    expect(await step.program.finished).toMatchObject({ code: 130 });
+    expect(await step.program.finished).toMatchObject({ signal: 'SIGINT' });
     expect(await fixture().waiters('web')).toBe(0);
     expect(helm.events()).toEqual([]);
   });

@@ -78,8 +78,8 @@ needs(OPENTOFU).describe('with OpenTofu', () => {
     expect(await runner.run(APPLY)).toContain('1 added, 0 changed, 0 destroyed');
   });
 
-  test('without --forward-to command, a cancellation kills the provider', async () => {
-    const { apply } = await startApply(APPLY.replace('--forward-to command', ''));
+  test('with --forward-to group, a cancellation kills the provider', async () => {
+    const { apply } = await startApply(APPLY.replace(' -- ', ' --forward-to group -- '));
     expect((await apply.end()).errors).toMatch(PROVIDER_DIED);
   });
 
@@ -98,7 +98,7 @@ needs(OPENTOFU).describe('with OpenTofu', () => {
     expect(printed).not.toMatch(ABORTED);
   });
 
-  test('Jenkins aborts an apply, even with --forward-to command', async () => {
+  test('Jenkins aborts an apply', async () => {
     expect(await cancelOn('Jenkins', JENKINS)).toMatch(ABORTED);
   });
 });

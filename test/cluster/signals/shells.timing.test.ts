@@ -2,6 +2,7 @@
 import { describe } from 'vitest';
 import { jobControl, jobControlWithExpiry } from '../../integration/signals/job-control.ts';
 import { NAMESPACES } from '../../integration/signals/terminal.ts';
+import { transparencyOfHelperShell } from '../../integration/signals/transparency.ts';
 import { TERMINAL, installed, needs } from '../../support/conditions.ts';
 
 const SHELLS = [
@@ -19,4 +20,9 @@ needs(TERMINAL, NAMESPACES, ...programs).describe('job control', () => {
     describe('while the lock is valid', () => jobControl(shells));
     describe('when the lock expires', () => jobControlWithExpiry(shells));
   });
+
+  describe.for(SHELLS.slice(0, 2))(
+    'as without leasehold, with $system as /bin/sh',
+    transparencyOfHelperShell,
+  );
 });

@@ -122,6 +122,47 @@ onlyIf(process.platform === 'linux').describe('if SIGTERM kills a script', () =>
   });
 });
 
+onlyIf(process.platform === 'linux').describe('if the command is no shell', () => {
+  async function startWrapper(onSigterm: string, flags: readonly string[] = []): Promise<Program> {
+    const wrapper = await fixture().file(`
+      process.on('SIGTERM', () => { ${onSigterm} });
+      require('node:child_process').spawn('sh', ['-c', ${JSON.stringify(`exec ${await tool()}`)}], { stdio: 'inherit' });`);
+    return fixture().start(
+      'exec',
+      'deploy',
+      ...LONG_CLEANUP,
+      ...flags,
+      '--',
+      process.execPath,
+      wrapper,
+    );
+  }
+
+  test(
+    'its group gets SIGTERM after its exit, and time to clean up',
+    { tags: 'long' },
+    async () => {
+      const program = await startWrapper("console.log('wrapper'); process.exit(3)");
+      await cancel(program);
+      await finishCleanup();
+      const { code, output } = await program.finished;
+      expect(code).toBe(3);
+      expect(output.match(/wrapper|SIGTERM|cleaned/g)).toEqual(['wrapper', 'SIGTERM', 'cleaned']);
+    },
+  );
+
+  test(
+    '--forward-to group reaches the tool of a wrapper that passes nothing on',
+    { tags: 'long' },
+    async () => {
+      const program = await startWrapper('', ['--forward-to', 'group']);
+      await pidOf(program, 'tool');
+      await finishCleanup();
+      expect((await program.end()).output).toContain('cleaned');
+    },
+  );
+});
+
 describe('with --forward-to command', () => {
   const FLAGS = ['--forward-to', 'command'];
   /** After SIGTERM, the script kills its plugin. The plugin's status shows which signal came first. */

@@ -63,7 +63,7 @@ test(
     // `elect` spawns a child process, the watchdog, when it starts to campaign. The campaign has therefore begun once
     // that child exists.
     await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
-    expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
+    expect(await candidate.end('SIGINT')).toMatchObject({ signal: 'SIGINT', output: '' });
     expect(await leader.goOn()).toMatchObject({ code: 0 });
   },
 );

@@ -114,7 +114,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     outside.forwarding.cut();
     await held.release();
     await watching.printed(/ released +order-17 /);
-    expect(await watching.end('SIGINT')).toMatchObject({ code: 130 });
+    expect(await watching.end('SIGINT')).toMatchObject({ signal: 'SIGINT' });
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 

@@ -196,7 +196,7 @@ describe('the locks of a lock server', () => {
     expect(taken).toMatchObject({ result: 'released', granted: [{}], eventWritten: true });
     await eventually('the loss', () => held.signal.aborted);
     await watching.printed(/ granted +order\/17 +holding-[0-9a-f]{8} -> waiting-/);
-    expect(await watching.end('SIGINT')).toMatchObject({ code: 130 });
+    expect(await watching.end('SIGINT')).toMatchObject({ signal: 'SIGINT' });
     const { output } = await served(() => true, 'describe', ...words);
     expect(output).toMatch(/ReleasedByForce: lock "order\/17"/);
     const nobody = ['release', 'order-99', '--server', 'orders', '--ask', '--yes'];

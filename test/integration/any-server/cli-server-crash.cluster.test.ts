@@ -71,9 +71,9 @@ test('a second signal kills an unresponsive lock server', async () => {
   const { program, server } = await startServer();
   process.kill(server, 'SIGSTOP');
   program.child.kill('SIGINT');
-  const { code } = await program.end();
+  const { code, signal } = await program.end();
   // Two signals that are sent together may be delivered in either order.
-  expect([130, 143]).toContain(code);
+  expect(['SIGINT', 143]).toContain(code ?? signal);
   expect(isAlive(server)).toBe(false);
 });
 

@@ -32,8 +32,8 @@ test('watch prints the changes of a lock, and exits on SIGINT', async () => {
   await one.leasehold.close();
   await two.leasehold.close();
   await program.printed(/"type":"released"[^]*"type":"released"/);
-  const { code, output } = await program.end('SIGINT');
-  expect(code).toBe(130);
+  const { signal, output } = await program.end('SIGINT');
+  expect(signal).toBe('SIGINT');
   const changes = output
     .trim()
     .split('\n')
@@ -82,8 +82,8 @@ test('watch resumes after an API server restart without repeating changes', asyn
   elect('after');
   await program.printed(/of-after/);
   await program.printedToStderr(/watching again/);
-  const { code, output } = await program.end('SIGINT');
-  expect(code).toBe(130);
+  const { signal, output } = await program.end('SIGINT');
+  expect(signal).toBe('SIGINT');
   const lines = output.trim().split('\n');
   expect(lines.map((line) => (JSON.parse(line) as Change).process)).toEqual(['before', 'after']);
 });

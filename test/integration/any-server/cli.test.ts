@@ -93,13 +93,13 @@ describe('leasehold exec', () => {
       expect(once).toMatchObject({ code: 76, output: '' });
 
       const waiting = (): Promise<number> => fixture().waiters('held');
-      for (const [signal, code] of [
-        ['SIGINT', 130],
-        ['SIGTERM', 143],
+      for (const [signal, ending] of [
+        ['SIGINT', { code: null, signal: 'SIGINT' }],
+        ['SIGTERM', { code: 143, signal: null }],
       ] as const) {
         const waiter = fixture().start('exec', 'held', '--', 'echo', 'no');
         await eventually('a queue entry', async () => (await waiting()) === 1);
-        expect(await waiter.end(signal)).toEqual({ code, signal: null, output: '', errors: '' });
+        expect(await waiter.end(signal)).toEqual({ ...ending, output: '', errors: '' });
         expect(await waiting()).toBe(0);
       }
 

@@ -18,7 +18,6 @@ export function testForwarding(start: (...command: readonly string[]) => Program
   });
 
   test.each([
-    ['SIGINT', 130],
     ['SIGTERM', 143],
     ['SIGHUP', 129],
     ['SIGQUIT', 131],
@@ -32,6 +31,12 @@ export function testForwarding(start: (...command: readonly string[]) => Program
       expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
     },
   );
+
+  test('forwards SIGINT, and dies of it if the command does', async () => {
+    const program = start('sh', '-c', 'echo up; exec sleep 1000');
+    await program.printed(/up/);
+    expect(await program.end('SIGINT')).toMatchObject({ signal: 'SIGINT', errors: '' });
+  });
 
   test('exits with 127 or 126, like a shell, if the command is missing or not executable', async () => {
     expect(await start('no-such-command').finished).toMatchObject({

@@ -21,7 +21,7 @@ onlyIf(process.platform === 'linux').test(
     const dashboard = Program.start(['dashboard', '-n', 'biling'], environment);
     await dashboard.printedToStderr(/the browser did not open \(xdg-open ended with exit code 3\)/);
     await dashboard.printedToStderr(/namespace biling does not exist/);
-    expect(await dashboard.end('SIGINT')).toMatchObject({ code: 130 });
+    expect(await dashboard.end('SIGINT')).toMatchObject({ signal: 'SIGINT' });
     const { errors } = await Program.start(['ls', '-n', 'biling'], environment).finished;
     expect(errors).toContain('namespace biling does not exist');
   },

@@ -138,7 +138,10 @@ export function useMatrix(): (cell: Cell) => Promise<Outcome> {
       const targets = targetsOf(cell, processes.list(), shell.pid);
       let outcome: Outcome | undefined;
       const next = cell.entry === 'elect' ? rival.election(lock, TERM) : rival.lock(lock);
-      const observe = (): void => void (outcome ??= isAlive(tool) ? 'overlap' : 'passed on');
+      const observe = (): void => {
+        outcome ??= isAlive(tool) ? 'overlap' : 'passed on';
+        done.abort();
+      };
       const observed = next.run(observe, { signal: done.signal }).catch((error: unknown) => {
         if (!done.signal.aborted) throw error;
       });

@@ -37,6 +37,12 @@ int main(int count, char **words) {
   pthread_exit(NULL);
 }`;
 
+/** The same for a process that `hidepid` hides, because it is not dumpable. */
+const HIDDEN_TOOL = THREADED_TOOL.replace(
+  '#include <unistd.h>',
+  '$&\n#include <sys/prctl.h>',
+).replace('first = pthread_self();', '$& prctl(PR_SET_DUMPABLE, 0);');
+
 const PROGRAMS = [installed('cc', 'gcc'), installed('bash'), installed('curl'), TERMINAL];
 
 needs(...PROGRAMS, NAMESPACES).describe('the processes of a command', () => {
@@ -46,6 +52,7 @@ needs(...PROGRAMS, NAMESPACES).describe('the processes of a command', () => {
 
   beforeAll(async () => {
     execFileSync('cc', ['-pthread', '-o', path('tool'), '-x', 'c', '-'], { input: THREADED_TOOL });
+    execFileSync('cc', ['-pthread', '-o', path('hidden'), '-x', 'c', '-'], { input: HIDDEN_TOOL });
     const sidecar = fixture().start('sidecar', '--port', '0');
     const [url] = await sidecar.printedToStderr(/http:\/\/\S+(?=\s)/);
     environment = { ...(await fixture().programEnvironment()), LEASEHOLD_URL: url };
@@ -106,7 +113,26 @@ needs(...PROGRAMS, NAMESPACES).describe('the processes of a command', () => {
     await expectToolDiesFirst(start([...init, ...holder(entry, lock, leaving(lock))], lock), lock);
   });
 
-  test('exec as PID 1 with such a /proc does not wait forever for a zombie', async () => {
+  test('exec ends a process that hidepid hides', async () => {
+    // Without capabilities, and outside the group that may see all processes, root is like any user.
+    const mount = 'mount -t proc -o hidepid=2,gid=1 proc /proc || exit';
+    const init = `${mount}; setpriv --bounding-set -all --inh-caps -all "$@"; sleep 1000`;
+    const script = `${path('hidden')} ${path('hidden.lock')} & read -r _; ls /proc/$!`;
+    const words = [
+      'unshare',
+      '-rmpf',
+      'sh',
+      '-c',
+      init,
+      'init',
+      ...holder('exec', 'hidden', script),
+    ];
+    const program = start(words, 'hidden');
+    await expectToolDiesFirst(program, 'hidden');
+    expect(program.errors).toContain('No such file');
+  });
+
+  test('exec as PID 1 with a foreign /proc does not wait forever for a zombie', async () => {
     const words = ['unshare', '-rpf', ...holder('exec', 'zombie', 'true & exec sh -c "exit 3"')];
     expect(await start(words, 'zombie').finished).toMatchObject({ code: 3 });
   });

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MAIN, Program, childOf, eventually, isAlive } from '../../../harness/process/program.ts';
-import { liveProcess } from '../../../src/supervisor/procfs.ts';
+import { liveProcess, type LiveProcess } from '../../../src/supervisor/procfs.ts';
 import type { Requirement } from '../../support/conditions.ts';
 import { OwnProcesses } from './own-processes.ts';
 
@@ -11,6 +11,8 @@ export const NAMESPACES: Requirement = {
   description: 'the permission to create namespaces with unshare',
   isMet: spawnSync('unshare', ['-rmpf', 'true']).status === 0,
 };
+
+const LEASEHOLD = `'${process.execPath}' '${MAIN}'`;
 
 export const CTRL_C = '\u0003';
 export const CTRL_Z = '\u001a';
@@ -20,7 +22,15 @@ export interface Shells {
   readonly user: string;
   /** The program that replaces `/bin/sh`, in a mount namespace. */
   readonly system?: string;
+  /** Whether that mount namespace has no `/proc`. */
+  readonly hidesProcfs?: boolean;
 }
+
+/** The `ps` of Linux needs `/proc`, and that of macOS does not. This one knows only the process groups. */
+const PS = `exec python3 -c '
+import os, sys
+assert sys.argv[1:6] == ["-o", "pgid=", "-o", "tpgid=", "-p"]
+print(os.getpgid(int(sys.argv[6])), os.tcgetpgrp(os.open("/dev/tty", os.O_RDONLY)))' "$@"`;
 
 /**
  * The command of these tests. It reads from the terminal only after the gate has opened, so that it can run in the
@@ -37,13 +47,19 @@ done`;
 
 /** An interactive shell in a pseudo-terminal. It has `leasehold` and `tool` in its PATH. */
 export class Terminal implements Disposable {
+  /** The words that start leasehold without a shell script in between. */
+  readonly leasehold = LEASEHOLD;
   readonly #program: Program;
   readonly #home: string;
   readonly #processes: OwnProcesses;
   /** The length of the output that `shows` has consumed. */
   #position = 0;
 
-  private constructor({ user, system }: Shells, home: string, variables: Record<string, string>) {
+  private constructor(
+    { user, system, hidesProcfs }: Shells,
+    home: string,
+    variables: Record<string, string>,
+  ) {
     this.#home = home;
     this.#processes = new OwnProcesses(home);
     const environment = {
@@ -54,7 +70,8 @@ export class Terminal implements Disposable {
       TERM: 'dumb',
     };
     const script = ['script', '-qefc', `exec ${user}`, '/dev/null'];
-    const mount = 'mount --bind "$(command -v "$0")" /bin/sh && exec "$@"';
+    const hide = hidesProcfs ? 'mount -t tmpfs none /proc && ' : '';
+    const mount = `mount --bind "$(command -v "$0")" /bin/sh && ${hide}exec "$@"`;
     const [command = '', ...words] =
       system === undefined ? script : ['unshare', '-rm', 'bash', '-c', mount, system, ...script];
     this.#program = Program.spawn(command, words, environment);
@@ -66,7 +83,12 @@ export class Terminal implements Disposable {
     variables: Record<string, string>,
   ): Promise<Terminal> {
     const home = await mkdtemp(join(directory, 'home-'));
-    const files = { leasehold: `exec '${process.execPath}' '${MAIN}' "$@"`, tool: TOOL, gate: '' };
+    const files = {
+      leasehold: `exec ${LEASEHOLD} "$@"`,
+      tool: TOOL,
+      gate: '',
+      ...(shells.hidesProcfs && { ps: PS }),
+    };
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(home, name), `#!/usr/bin/env bash\n${text}\n`, { mode: 0o755 });
     }
@@ -113,6 +135,19 @@ export class Terminal implements Disposable {
 
   hasFile(name: string): boolean {
     return existsSync(join(this.#home, name));
+  }
+
+  /** Returns the text of a file in the home directory, or nothing if it is missing. */
+  read(name: string): string {
+    return this.hasFile(name) ? readFileSync(join(this.#home, name), 'utf8') : '';
+  }
+
+  write(name: string, text: string): Promise<void> {
+    return writeFile(join(this.#home, name), `${text}\n`, { mode: 0o755 });
+  }
+
+  processes(): LiveProcess[] {
+    return this.#processes.list();
   }
 
   /** Hangs up, and waits for the exit of the shell. */
