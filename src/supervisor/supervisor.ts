@@ -5,6 +5,8 @@ import { openCluster, type Cluster } from '../kube/cluster.ts';
 import type { AnnouncedProcess } from '../client/announcement.ts';
 import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import { Announcements, isChild, type Announced, type LastTerm } from './announcements.ts';
+import { crashDelayFor } from '../protocol/crash-delay.ts';
+import { Orphans } from './orphans.ts';
 import {
   crashDelayOfSession,
   crashDelayOfTerm,
@@ -75,29 +77,40 @@ export class Supervisor {
   }
 
   /**
-   * Releases the command's locks after their crash delay. Call this when the command has exited. Resolves when the locks are released, or after
-   * a timeout. Never rejects.
+   * Ends the command's child processes if it had locks, and releases these after their crash delay. Call this when the
+   * command has exited. Resolves when the locks are released, or after a timeout. Never rejects.
    *
    * @param shutdown - aborts when a signal requests the shutdown of the command
    */
   async ended(shutdown: AbortSignal): Promise<void> {
     if (!this.#announcements) return;
+    const orphans = new Orphans(this.variables);
     try {
-      await this.#reclaim(this.#announcements.read(), shutdown);
+      await this.#reclaim(this.#announcements.read(), orphans, shutdown);
     } catch (error) {
       this.#log(`the locks of the command are freed only after their ttl: ${textOf(error)}`);
     } finally {
       this.#announcements.close();
     }
+    await orphans.untilHoldersExit();
   }
 
-  async #reclaim(announced: readonly Announced[], shutdown: AbortSignal): Promise<void> {
+  async #reclaim(
+    announced: readonly Announced[],
+    orphans: Orphans,
+    shutdown: AbortSignal,
+  ): Promise<void> {
     const left = announced.filter(({ sessions, terms }) => sessions.length + terms.length > 0);
     const child = this.#child;
     const own = left.filter((one) => child !== undefined && isChild(one.process, child));
     const other = left.find((one) => !own.includes(one));
     if (other) this.#warnOfIndirectChild(other.process.pid);
     if (own.length === 0) return;
+    const graceMs = gracePeriodOf(own);
+    // The crash delay starts after this, because the children may have requests in flight too.
+    if (graceMs !== undefined && (await orphans.end(graceMs))) {
+      this.#log('the command died with a lock, so the supervisor ended its child processes');
+    }
     const startedAt = performance.now();
     const results = await this.#reclaimWithTimeout(own, shutdown);
     const took = (performance.now() - startedAt).toFixed(0);
@@ -229,6 +242,17 @@ export class Supervisor {
       `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks are then freed only after their ttl; ${REMEDY}`,
     );
   }
+}
+
+/** How many ms the children of a dead command get before SIGKILL. Undefined if it cannot have held anything. */
+function gracePeriodOf(own: readonly Announced[]): number | undefined {
+  const delays = own.flatMap(({ sessions, terms }) => [
+    ...sessions
+      .filter(({ attempts }) => attempts.length > 0)
+      .map(({ ttl, crashDelayMs }) => crashDelayFor(ttl * 1_000, crashDelayMs)),
+    ...terms.map(crashDelayOfTerm),
+  ]);
+  return delays.length > 0 ? Math.min(...delays) : undefined;
 }
 
 /** How many ms after the death of the command the supervisor starts its last release. */

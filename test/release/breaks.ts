@@ -127,6 +127,10 @@ export const BREAKS: readonly Break[] = [
   { step: 'Commands refuse invisible characters.' },
 
   // Commands under a lock
+  { step: 'SIGTERM goes to the command first.' },
+  { step: "A lost lock ends the command's daemons." },
+  { step: '`run` ends the children of a dead application.' },
+  { step: 'Commands die of SIGINT.' },
 
   // The chart
   {

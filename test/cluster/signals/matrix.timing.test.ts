@@ -25,6 +25,8 @@ const COMBINATIONS = [
   'exec/none,pty,leader/group,tree/TERM-KILL/script,timeout,nested/cleaning',
   'exec,bash/job,piped/terminal/close/script,timeout/stubborn',
   'run/none,job/leasehold,guard,group/TERM,KILL/direct/plain',
+  'run/none,pty/guard/KILL/timeout,setsid,nested/stubborn',
+  'exec/none,pty/leasehold,guard/KILL/setsid/stubborn',
 ];
 
 const promisedIn = (patterns: readonly string[]) =>

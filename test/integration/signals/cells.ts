@@ -29,17 +29,26 @@ interface Limit {
 
 const stops = ({ signals }: Cell): boolean => /STOP|TSTP/.test(signals);
 
+/** Whether leasehold ends the command. After any other signal, the command may end by itself. */
+const isEndedByLeasehold = ({ entry, terminal, target, signals }: Cell): boolean =>
+  /exec|elect/.test(entry) &&
+  terminal !== 'leader' &&
+  /leasehold|guard/.test(target) &&
+  /^(KILL|STOP)$/.test(signals);
+
 export const LIMITS: readonly Limit[] = [
   {
-    title: 'A process calls `setsid`',
-    applies: ({ shape }) => shape === 'setsid',
+    title: 'A daemon outlives a command that ends by itself',
+    applies: (cell) => cell.shape === 'setsid' && cell.entry !== 'run' && !isEndedByLeasehold(cell),
     example: 'exec/none/leasehold/TERM/setsid/plain',
   },
   {
-    title: 'A process leaves the process group and clears its environment',
+    title: 'An orphan has cleared its environment',
     applies: ({ entry, terminal, shape }) =>
-      shape === 'env-timeout' && (entry === 'bash' || /pty|leader|job/.test(terminal)),
-    example: 'exec/pty/leasehold/TERM/env-timeout/stubborn',
+      entry === 'run'
+        ? shape.startsWith('env')
+        : shape === 'env-timeout' && (entry === 'bash' || /pty|leader|job/.test(terminal)),
+    example: 'exec/pty/leasehold/HUP/env-timeout/stubborn',
   },
   {
     title: 'Both guarding processes are killed or stopped',
@@ -67,9 +76,14 @@ export const LIMITS: readonly Limit[] = [
     example: 'run/none/guard/STOP/direct/plain',
   },
   {
-    title: 'The application of `run` has child processes',
-    applies: ({ entry, shape }) => entry === 'run' && shape !== 'direct',
-    example: 'run/none/guard/KILL/script/plain',
+    title: '`run` dies with its application',
+    applies: ({ entry, shape, target, signals }) =>
+      entry === 'run' &&
+      shape !== 'direct' &&
+      (target === 'guard' || target === 'shell'
+        ? signals === 'CtrlZ-KILL'
+        : signals.includes('KILL')),
+    example: 'run/none/both/KILL/script/plain',
   },
 ];
 

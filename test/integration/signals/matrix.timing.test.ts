@@ -10,6 +10,8 @@ const CELLS = [
   'elect/job/group/STOP/timeout/plain',
   'bash/none/guard/KILL/script/stubborn',
   'run/none/guard/KILL/direct/plain',
+  'run/none/guard/KILL/script/stubborn',
+  'exec/none/leasehold/STOP/setsid/stubborn',
 ].flatMap(cellsOf);
 
 needs(...MATRIX_NEEDS).describe('the command is dead before its lock passes on', () => {
