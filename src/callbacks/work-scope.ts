@@ -45,8 +45,16 @@ export class WorkScope {
     this.#inherited = sources && AbortSource.relevant([...new Set(sources)]);
   }
 
-  /** Runs one callback in several scopes, one for each of its holds. */
-  static async runAll<T>(scopes: readonly WorkScope[], work: () => T | Promise<T>): Promise<T> {
+  /**
+   * Runs one callback in several scopes, one for each of its holds.
+   *
+   * @param afterRejection - if it returns a promise, the callback counts as running until that resolves
+   */
+  static async runAll<T>(
+    scopes: readonly WorkScope[],
+    work: () => T | Promise<T>,
+    afterRejection?: () => Promise<void> | undefined,
+  ): Promise<T> {
     const context = new AsyncResource('leasehold');
     for (const scope of scopes) {
       scope.#state = 'running';
@@ -58,6 +66,8 @@ export class WorkScope {
       for (const scope of scopes) scope.#state = 'returned';
       return result;
     } catch (error) {
+      const waiting = afterRejection?.();
+      if (waiting) await waiting;
       for (const scope of scopes) scope.#state = 'threw';
       for (const scope of scopes) scope.#fail(error);
       throw error;
@@ -75,8 +85,8 @@ export class WorkScope {
     }
   }
 
-  run<T>(work: () => T | Promise<T>): Promise<T> {
-    return WorkScope.runAll([this], work);
+  run<T>(work: () => T | Promise<T>, afterRejection?: () => Promise<void> | undefined): Promise<T> {
+    return WorkScope.runAll([this], work, afterRejection);
   }
 
   get signal(): AbortSignal {
@@ -101,6 +111,11 @@ export class WorkScope {
 
   get isRunning(): boolean {
     return this.#state === 'running';
+  }
+
+  /** Whether {@link abort} was called. Does not create the signal. */
+  get isAborted(): boolean {
+    return this.#source.reason !== undefined;
   }
 
   get hasReturned(): boolean {

@@ -22,6 +22,7 @@ import { PostponedReleases } from '../primitives/lock/postponed-releases.ts';
 import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { Schedules } from '../primitives/schedule/job.ts';
 import { AllShards } from '../primitives/shards/shards.ts';
+import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import { DeathDetector } from '../session/liveness/death-detector.ts';
 import { Sessions } from '../session/sessions.ts';
@@ -105,6 +106,8 @@ export class ClientCore {
       // `close()` reports all slow callbacks in one event. A sidecar delays its step-down on purpose, for its programs.
       isStepDownWarningMuted: () => this.isClosing || settings.isForOthers === true,
       releaseWait: this.#releaseWait,
+      crashDelayMs: crashDelayFor(ttl * 1_000, crashDelayMs),
+      untilTimeStops: settings.untilTimeStops,
     };
     const requests = new CircuitBreaker(transport, deps, namespace);
     this.breaker = requests;

@@ -32,7 +32,7 @@ export interface ConnectOptions {
   readonly ttl?: Duration;
   /**
    * If this process crashes, its locks, terms, runs and shards pass on no sooner than this, so that requests which it has
-   * already sent can finish. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only if all
+   * already sent can finish. That also holds for a callback that rejects after leasehold has aborted its signal. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only if all
    * work checks the fencing token. A lock's `lockDelay` adds to it.
    */
   readonly crashDelay?: Duration;

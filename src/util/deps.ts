@@ -14,6 +14,10 @@ export interface Deps {
   readonly exitPolicy?: ExitPolicy | undefined;
   /** Whether to omit the event `work-stuck` for work that still has its hold. */
   readonly isStepDownWarningMuted?: () => boolean;
+  /** The crash delay of the session. */
+  readonly crashDelayMs?: number;
+  /** For a virtual clock: resolves when nothing advances it. */
+  readonly untilTimeStops?: (() => Promise<void>) | undefined;
   /** See `ReleaseWait`. */
   readonly releaseWait?: {
     readonly isActive: boolean;

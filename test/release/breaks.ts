@@ -96,6 +96,7 @@ export const BREAKS: readonly Break[] = [
 
   // The crash delay
   { step: 'A successor waits 3 s after a crash.' },
+  { step: 'An aborted callback that rejects keeps its hold for 3 s.' },
 
   // The sidecar, its clients and the fences
   { step: 'Durations for the sidecar need a unit.' },

@@ -35,7 +35,7 @@ export class LeaderRunner {
     this.#logger = logger;
   }
 
-  /** Resolves when the method has ended for the last time in this term. */
+  /** Resolves when the method has ended for the last time in this term. Rejects if it rejects after the abort. */
   async run(leadership: Leadership): Promise<void> {
     const backoff = new ExponentialBackoff(BACKOFF);
     while (isLeading(leadership)) {
@@ -48,7 +48,7 @@ export class LeaderRunner {
         if (!isLeading(leadership)) {
           if (!unlessThrown(() => isAbort(error, leadership.signal.reason)))
             this.#logFailure('after its signal aborted, so its work may still be running', error);
-          return;
+          throw error;
         }
         if (this.#clock.now() - startedAt > BACKOFF.maxMs) backoff.reset();
         const delayMs = backoff.next();

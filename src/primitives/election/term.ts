@@ -4,6 +4,7 @@ import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
+import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { trackWaits } from '../../callbacks/task-tracker.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
@@ -190,7 +191,11 @@ export class Term implements Leadership {
     );
     this.#stopMonitor = monitor;
     try {
-      await this.#scope.run(work);
+      await this.#scope.run(work, () => {
+        if (!this.valid || !this.#scope.isAborted) return undefined;
+        monitor.onWorkEnded();
+        return outlastRequests(deps, this.#candidate.crashDelayMs);
+      });
       this.#hasLeftWork = this.isLeading() && !mayReturn();
     } catch (error) {
       if (this.#scope.hasFailed) throw error;

@@ -143,6 +143,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#state === 'held' && this.#entry.valid && this.#isStillHeld();
   }
 
+  /** Like {@link isHeld}, but stays true during the grace period after `atMost`. */
+  get blocksOthers(): boolean {
+    return this.isHeld || this.#cancelGrace !== undefined;
+  }
+
   /** Milliseconds for which {@link isHeld} stays true without a renewal. */
   get heldFor(): number {
     const until = Math.min(this.#entry.validUntil, this.#expiresAt);

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { closed } from '../../util/errors.ts';
+import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import { Hold, type Held } from './held.ts';
 import { NestedHold } from './nested-hold.ts';
@@ -52,7 +53,9 @@ export async function runInside<T>(
   const all = [...enclosingHolds(), ...own];
   try {
     // The scopes capture this context for abort listeners, whose calls are then nested too.
-    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work));
+    const result = await enclosing.run(all, () =>
+      WorkScope.runAll(scopes, work, () => afterRejection(own)),
+    );
     for (const { held } of own) {
       const loss = lossOf(held);
       if (loss) throw loss;
@@ -61,6 +64,16 @@ export async function runInside<T>(
   } finally {
     for (const { hold } of own) hold.work.onEnd();
   }
+}
+
+/** Keeps the locks for the crash delay if the callback has rejected after an abort. A lost lock cannot be kept. */
+function afterRejection(own: readonly EnclosingHold[]): Promise<void> | undefined {
+  // The enclosing callback of a reentrant call keeps the lock anyway, and waits if it rejects too.
+  const last = own.filter(({ held, hold }) => held === hold || !hold.work.scope.isRunning);
+  const kept = last.find(({ hold }) => hold.work.hold.blocksOthers);
+  if (!kept || !own.some(({ scope }) => scope.isAborted)) return undefined;
+  for (const { hold } of last) if (!hold.work.hasNestedRuns) hold.work.stopMonitor?.onWorkEnded();
+  return outlastRequests(kept.hold.entry.deps);
 }
 
 /** Checks the clock first, which detects a loss even if a blocked event loop has delayed the timers. */

@@ -2,6 +2,7 @@ import { addSharedListener, removeSharedListener } from '../../util/abort-listen
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
+import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { GRACE_MS, StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { tickOf, type RunOutcome } from '../../protocol/schedule.ts';
 import { ownMembers } from '../../util/own-members.ts';
@@ -47,6 +48,7 @@ export class LiveRun implements ScheduledRun {
   readonly #until: number;
   readonly #untilNextTick: () => number;
   readonly #scope: WorkScope;
+  readonly #deps: Deps;
   readonly #untracked: ScheduledRun;
   readonly #stopMonitor: StopMonitor;
   #stopReason: LeaseholdError | undefined;
@@ -62,6 +64,7 @@ export class LiveRun implements ScheduledRun {
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;
     this.#clock = deps.clock;
+    this.#deps = deps;
     const isValid = (): boolean => {
       if (this.#isOver) return false;
       const why = this.#invalidReason();
@@ -150,7 +153,12 @@ export class LiveRun implements ScheduledRun {
       // The monitor outlives this call if the run is abandoned while its work continues.
       void ended.then(() => this.#stopMonitor.onWorkEnded());
       const abandoned = outOfTime.promise.then(() => this.#end<T>(undefined, undefined));
-      return await Promise.race([ended, abandoned]);
+      const end = await Promise.race([ended, abandoned]);
+      const wasInterrupted = this.#scope.hasThrown && this.#stopReason && !this.#scope.hasFailed;
+      // Other processes do not wait for the run beyond its grace period.
+      if (wasInterrupted && session.valid)
+        await Promise.race([outlastRequests(this.#deps), outOfTime.promise]);
+      return end;
     } finally {
       this.#isOver = true;
       this.#scope.seal();

@@ -2,6 +2,7 @@ import { firstAbort, isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
+import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
@@ -203,6 +204,8 @@ export class ShardWorker {
     } catch (error) {
       if (signal.aborted) {
         monitor.onError(error, signal);
+        monitor.onWorkEnded();
+        if (held.valid) await outlastRequests(this.#context.deps);
         return;
       }
       if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#backoff.reset();

@@ -265,4 +265,12 @@ export const death: Rules = {
     replace: '0',
     shownBy: { test: 'test/standalone/supervisor/crash-delay.test.ts' },
   },
+  'rejected-callback-releases-at-once': {
+    rule: 'A client keeps a hold for the crash delay if its callback rejects after leasehold has aborted its signal',
+    without: 'In a rollout, an aborted request takes effect under the next holder.',
+    file: 'src/callbacks/requests-in-flight.ts',
+    find: 'if (delayMs === 0) return;',
+    replace: 'if (delayMs >= 0) return;',
+    shownBy: { test: 'test/standalone/across-primitives/aborted-requests.test.ts' },
+  },
 };

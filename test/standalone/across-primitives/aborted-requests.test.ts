@@ -1,0 +1,111 @@
+/** A callback that rejects on an abort may leave a request in flight, so its hold outlasts the crash delay. */
+import { beforeEach, describe, expect, test } from 'vitest';
+import { untilAborted, type Leasehold } from '../../../src/index.ts';
+import { TestCluster, type TestProcessOptions } from '../../../src/testing/index.ts';
+
+type Work = (hold: { readonly signal: AbortSignal }) => Promise<void>;
+type Run = (client: Leasehold, work: Work) => Promise<unknown>;
+
+const rejects: Work = async ({ signal }) => {
+  await untilAborted(signal);
+  signal.throwIfAborted();
+};
+const returns: Work = ({ signal }) => untilAborted(signal);
+
+const lock: Run = (client, work) => client.lock('x').run(work);
+const term: Run = (client, work) => client.election('x').run(work);
+const RUNS: Record<string, Run> = {
+  'a lock': lock,
+  'a permit': (client, work) => client.semaphore('x', { permits: 1 }).run(work),
+  'the locks of lockAll': (client, work) => client.lockAll(['x', 'y']).run(work),
+  'a reentrant lock': (client, work) =>
+    client.lock('x').run(() => client.lock('x').run(work, { reentrant: true })),
+  'a lock of a lock server': (client, work) => client.server('orders').lock('x').run(work),
+  'a term': term,
+  'a shard': (client, work) => client.shards('x', { count: 1 }).run(work),
+  'a run': (client, work) => client.job('x', { every: '1s', atMost: '1h' }).run(work),
+};
+
+let cluster: TestCluster;
+
+beforeEach(() => {
+  cluster = new TestCluster();
+  cluster.server('orders');
+  return () => cluster[Symbol.asyncDispose]();
+});
+
+/** Starts a holder and a rival. `secondsAfter` returns how long after the abort of the holder the rival starts. */
+async function contest(run: Run, work: Work, options: TestProcessOptions = {}, rival = run) {
+  const [holder, next] = [cluster.process('holder', options), cluster.process('next')];
+  const started = Promise.withResolvers<undefined>();
+  const taken = Promise.withResolvers<number>();
+  let abortedAt = NaN;
+  run(holder.leasehold, (hold) => {
+    hold.signal.addEventListener('abort', () => (abortedAt = next.leasehold.clock.now()));
+    started.resolve(undefined);
+    return work(hold);
+  }).catch(() => undefined);
+  await cluster.settled(started.promise);
+  rival(next.leasehold, (hold) => {
+    taken.resolve(next.leasehold.clock.now());
+    return returns(hold);
+  }).catch(() => undefined);
+  await cluster.advance('1s');
+  const secondsAfter = async (): Promise<number> =>
+    Math.floor(((await cluster.settled(taken.promise)) - abortedAt) / 1_000);
+  return { holder, secondsAfter };
+}
+
+describe.each(Object.entries(RUNS))('after close(), %s passes on', (_, run) => {
+  test.each([
+    ['after 3 s if the callback rejects', rejects, {}, 3],
+    ['after 2 s with a crashDelay of 2 s', rejects, { crashDelay: '2s' }, 2],
+    ['at once with a crashDelay of 0', rejects, { crashDelay: 0 }, 0],
+    ['at once if the callback returns', returns, {}, 0],
+  ])('%s', async (_title, work, options, seconds) => {
+    const { holder, secondsAfter } = await contest(run, work, options);
+    await cluster.advance('500ms');
+    void holder.leasehold.close();
+    expect(await secondsAfter()).toBe(seconds);
+  });
+});
+
+test('a leader that rejects on a request to resign leads for 3 s more', async () => {
+  const { holder, secondsAfter } = await contest(term, rejects);
+  void holder.leasehold.election('x').resign();
+  expect(await secondsAfter()).toBe(3);
+});
+
+test.each([
+  [0, 3],
+  [4, 5],
+])('a callback that rejects %i s after atMost keeps its lock until %i s', async (late, seconds) => {
+  const limited: Run = (client, work) => client.lock('x').run(work, { atMost: '10s' });
+  const slow: Work = async (hold) => {
+    await returns(hold);
+    const { clock } = cluster.process('timer').leasehold;
+    await new Promise<void>((resolve) => clock.schedule(late * 1_000, resolve));
+    await rejects(hold);
+  };
+  const { secondsAfter } = await contest(limited, slow, {}, lock);
+  expect(await secondsAfter()).toBe(seconds);
+});
+
+test("the application's own error releases at once", async () => {
+  const failure = Promise.withResolvers<never>();
+  const { secondsAfter } = await contest(lock, () => failure.promise);
+  failure.reject(new Error('no such invoice'));
+  expect(await secondsAfter()).toBe(0);
+});
+
+test.each(Object.entries(RUNS))('the delay of %s does not count as stuck work', async (_, run) => {
+  const { holder } = await contest(run, rejects, { exitOnStuckWork: '1s' });
+  await cluster.settled(holder.leasehold.close());
+  expect(holder.events.map(({ type }) => type)).not.toContain('exiting');
+});
+
+test('a test that awaits close() without advancing time does not hang', async () => {
+  const { holder } = await contest(lock, rejects);
+  await holder.leasehold.close();
+  expect(cluster.holders('x')).not.toContain('holder');
+});
