@@ -88,7 +88,18 @@ export const BREAKS: readonly Break[] = [
   { step: 'The callback of an election must not return early.', types: [/leader-returned/] },
 
   // Jobs
-  { step: 'A job catches up on its latest missed tick.' },
+  {
+    step: 'A job catches up on its latest missed tick.',
+    compare: [
+      // Each of these programs has ticks that fall due during a run, and a further run shifts all later ones.
+      { programs: /^generated callers \d+ of job\.run/, facts: /( sends | emits |\.run )/ },
+      { programs: /^frequent job after /, facts: /(emits tick-missed|sends (GET|WATCH) holder)/ },
+      {
+        programs: /^job in a rollout of \{"every"/,
+        facts: /^replica.*(tick-missed falls| rises)$/,
+      },
+    ],
+  },
   { step: 'Fixed times run once when the clocks change.' },
   { step: 'A job stores only the name and code of its error.' },
   { step: 'Numbers that look like seconds need a unit.' },

@@ -4,6 +4,17 @@ import type { Approval } from './approval.ts';
 export const APPROVED: readonly Approval[] = [
   {
     kind: 'correction',
+    change: 'A surviving replica checks the process of a run, and reports the run if it is lost.',
+    programs: /job|Scheduled/,
+    facts:
+      / (emits (run-failed \(lost\)|session-silent)|sends GET (rival|holder-N|self)-ID) rises$/,
+    test: {
+      file: 'standalone/schedules/losses.test.ts',
+      title: 'makes its job count as failing long before atMost',
+    },
+  },
+  {
+    kind: 'correction',
     change:
       'The last member of a shard set stops its work before it leaves the group, and watches for no successor.',
     programs: /shards/,

@@ -146,6 +146,14 @@ export const schedules: Rules = {
     replace: 'false',
     shownBy: { test: 'test/standalone/schedules/losses.test.ts' },
   },
+  'live-run-is-recorded-as-lost': {
+    rule: 'If another run could begin, it ends that `run` as `lost`',
+    without: 'An idle process ends a long run of a live process, so that the next run overlaps it.',
+    file: 'src/primitives/schedule/record-losses.ts',
+    find: 'isOld && (await isOver(target, run, signal))',
+    replace: 'isOld',
+    shownBy: { test: 'test/standalone/schedules/losses.test.ts' },
+  },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',
     without: 'Somebody triggers a job once, and each process runs it again and again.',
