@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Worker, type Job } from 'bullmq';
+import { DelayedError, Worker, type Job } from 'bullmq';
 import { Redis } from 'ioredis';
-import { isLeaseholdError, untilAborted, type Leasehold } from 'leasehold';
+import { isLeaseholdError, untilAborted, type Held, type Leasehold } from 'leasehold';
 
 const { REDIS_URL = 'redis://localhost:6379', STALLED_INTERVAL_MS = 30_000 } = process.env;
 
@@ -34,7 +34,7 @@ async function runWorker(
     if (isLeaseholdError(signal.reason, 'LOST')) lost.abort(signal.reason);
   });
   // A closed worker cannot run again, so each term creates its own.
-  const worker = new Worker('orders', (job: Job<Order>) => ship(leasehold, job.data, lost.signal), {
+  const worker = new Worker('orders', (job: Job<Order>) => ship(leasehold, job, lost.signal), {
     connection,
     autorun: false,
     concurrency: 5,
@@ -53,17 +53,19 @@ async function runWorker(
 }
 
 /** Uses the lock's signal and not the term's, so that a handover lets the job finish. */
-async function ship(
-  leasehold: Leasehold,
-  { number, customer }: Order,
-  lost: AbortSignal,
-): Promise<void> {
+async function ship(leasehold: Leasehold, job: Job<Order>, lost: AbortSignal): Promise<void> {
+  const { number, customer } = job.data;
   console.log(`takes order ${number}`);
-  await leasehold.lock(`customer-${customer}`).run(
-    async ({ signal }) => {
-      await pause(200, undefined, { signal }); // your work
-      console.log(`has shipped order ${number}`);
-    },
-    { signal: lost },
-  );
+  const work = async ({ signal }: Held): Promise<void> => {
+    await pause(200, undefined, { signal }); // your work
+    console.log(`has shipped order ${number}`);
+  };
+  try {
+    await leasehold.lock(`customer-${customer}`).run(work, { signal: lost });
+  } catch (error) {
+    if (!isLeaseholdError(error, 'ABORTED')) throw error;
+    // The job has not started, so leave it to the next leader without using up an attempt.
+    await job.moveToDelayed(Date.now(), job.token);
+    throw new DelayedError();
+  }
 }

@@ -103,15 +103,15 @@ needs(REDIS).describe('the recipe leader-queue', () => {
       const b = await site.start('b');
       expect(await site.consumers()).toEqual(['a']);
 
-      const overlapping = await site.blockJob('overlapping');
+      const waiting = await site.blockJob('waiting');
       await setHolder('somebody');
       await a.printed(/^drains$/);
       const takenAsLeader = a.count(/^takes order/);
       await setHolder('');
       expect(await site.consumers()).toContain('b');
-      await overlapping.held.release();
-      await a.printed(/^has shipped order overlapping$/);
       await a.printed(/^has stopped$/);
+      await waiting.held.release();
+      await b.printed(/^has shipped order waiting$/);
       // BullMQ's close() does not discard the answer to a fetch that is in flight.
       expect(a.count(/^takes order/) - takenAsLeader).toBeLessThanOrEqual(1);
       expect(await site.consumers()).toEqual(['b']);
