@@ -79,4 +79,12 @@ export function isConflict(outcome: Outcome<unknown>): boolean {
   return outcome.status === 422 && outcome.causes.some((cause) => cause.field === 'metadata.uid');
 }
 
+/** The API server gives no reason for a failed `test` of a JSON patch. Validation and policies list a cause, and webhooks are named. */
+export function failedTestAsConflict<T>(outcome: Outcome<T>): Outcome<T> {
+  if (outcome.kind !== 'refused' || outcome.status !== 422) return outcome;
+  const isFailedTest =
+    outcome.causes.length === 0 && !outcome.message.includes('admission webhook');
+  return isFailedTest ? { ...outcome, status: 409 } : outcome;
+}
+
 export type LeaseOutcome = Outcome<Lease>;

@@ -280,6 +280,7 @@ export class Claim {
 
   async #release(failure: Error | undefined): Promise<void> {
     this.#released.abort(this.over.reason);
+    if (failure && this.#held instanceof Hold) this.#held.markFailed();
     this.#releasing ??= this.#held?.release(failure);
     await this.#releasing;
   }

@@ -87,6 +87,8 @@ export const BREAKS: readonly Break[] = [
   },
   { step: 'The callback of an election must not return early.', types: [/leader-returned/] },
 
+  { step: 'Permits pass within a process.' },
+
   // Jobs
   {
     step: 'A job catches up on its latest missed tick.',

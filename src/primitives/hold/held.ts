@@ -25,8 +25,9 @@ export const HELD_MEMBERS = [
 export interface Held extends AsyncDisposable {
   readonly name: string;
   /**
-   * The fencing token, which grows with every grant of this lock. Send the token with every write that the lock
-   * protects. The receiver should reject a token that is lower than the highest token it has seen. See `docs/guides/fencing.md`.
+   * The fencing token, which grows with every grant of an exclusive lock. Send the token with every write that the lock
+   * protects. The receiver should reject a token that is lower than the highest token it has seen. Holders of permits can
+   * have the same token, also one after the other. See `docs/guides/fencing.md`.
    */
   readonly fence: bigint;
   /** Whether this process still holds the lock, by its own clock. Computed on every read. */
@@ -96,6 +97,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #state: 'held' | 'downgrading' | 'released' | 'lost' = 'held';
   #isReleasedByCaller = false;
   #isDelegated = false;
+  #isMarkedFailed = false;
   /** When the hold expires because of `atMost`, on the clock of this process. */
   #expiresAt = Infinity;
   #publishedExpiry: number | undefined;
@@ -200,6 +202,16 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   /** Call it before another program learns that it holds the lock. */
   markDelegated(): void {
     this.#isDelegated = true;
+  }
+
+  /** Whether the hold has ended by a loss, an expiry or an error, so that some of its work may still run. */
+  get hasFailed(): boolean {
+    return this.#isMarkedFailed || this.loss !== undefined || this.#work.scope.hasThrown;
+  }
+
+  /** Call it if the program for which this process holds the lock has not finished its work. */
+  markFailed(): void {
+    this.#isMarkedFailed = true;
   }
 
   /** When the hold expires because of `atMost`, in Unix time. Undefined without that option. */

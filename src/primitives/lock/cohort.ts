@@ -209,7 +209,7 @@ export class Cohort implements Granter {
       if (hold.work.isOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
       return;
     }
-    const next = isOpen && this.#mayJoin(entry) ? this.#waiters.shift() : undefined;
+    const next = isOpen && this.#mayPass(hold) ? this.#waiters.shift() : undefined;
     if (next) next.resolve(entry.createHold(this, next, 'local', hold));
     else await this.#releaseHold(entry, hold);
     this.#dispatch();
@@ -280,6 +280,13 @@ export class Cohort implements Granter {
   #mayJoin(entry: HolderEntry, isNew = false): boolean {
     const { mode } = this.target.spec;
     return !this.#isClosing && entry.mode === mode && this.#sharing.mayJoin(entry, isNew);
+  }
+
+  /** Whether the first waiting caller may take over from a hold that has ended. */
+  #mayPass(ended: Hold<HolderEntry>): boolean {
+    const { first } = this.#waiters;
+    if (!first || this.#isClosing) return false;
+    return this.#mayJoin(ended.entry) || ended.entry.mayPassPermits(ended, first);
   }
 
   /**

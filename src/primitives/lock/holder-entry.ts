@@ -3,11 +3,13 @@ import { inBackground } from '../../util/clock.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
-import { hasWaiters, HOLDER_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
+import { HOLDER_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
 import { isTerminating } from '../../protocol/terminating.ts';
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
+import type { Caller } from '../hold/backend.ts';
 import type { Hold } from '../hold/held.ts';
+import { LocalTurns, WATCH_AFTER_MS } from './local-turns.ts';
 import { MetadataPublisher } from './metadata-publisher.ts';
 import { downgrade } from './own-entry.ts';
 import { ProcessHold, type LossReport } from '../hold/process-hold.ts';
@@ -15,22 +17,12 @@ import type { Rejoin } from './join/rejoin.ts';
 import { release } from './release.ts';
 
 /**
- * After holding a lock for this long, the process starts to watch the lock's Lease. The process then knows the current
- * waiters and resourceVersion, so its release usually does not conflict.
- */
-const WATCH_AFTER_MS = 1_000;
-/**
  * The delay before a copy of the lock's Lease is sent to the supervisor (the parent process). No copy is sent if the
  * lock is released sooner. For a busy lock, at most one copy is sent per interval.
  */
 const NOTIFY_SUPERVISOR_AFTER_MS = 100;
-/**
- * After this many consecutive handovers between its own callers, the process checks whether other processes are
- * waiting.
- */
-const MAX_CONSECUTIVE_TURNS = 16n;
 const VERIFY_RETRY_MS = 1_000;
-const MAX_TURNS = 65_535n;
+const MAX_TURNS = 65_535;
 const REMOVED =
   'this process is no longer listed as a holder: somebody deleted or edited the Lease';
 
@@ -44,7 +36,7 @@ export class HolderEntry extends ProcessHold {
   readonly #grant: Grant;
   readonly #onLost: (reason: string) => void;
   readonly #isWatchNeeded: () => boolean;
-  readonly #since: number;
+  readonly #localTurns: LocalTurns;
   readonly #unsubscribe: () => void;
   #cancelWatch: () => void = () => undefined;
   #cancelSupervisorUpdate: (() => void) | undefined;
@@ -53,7 +45,8 @@ export class HolderEntry extends ProcessHold {
   /** Set if this process was the first to ask for the release: see `postponeAfter`. */
   #postponeRelease: (() => Promise<void>) | undefined;
   #mode: Mode;
-  #turns = 0n;
+  /** How many callers have held the lock through this entry. */
+  #turns = 0;
   /** The last resourceVersion of the Lease that is known to contain this entry. */
   #seenInVersion: bigint;
   /**
@@ -63,11 +56,6 @@ export class HolderEntry extends ProcessHold {
   #cancelVerify: (() => void) | undefined;
   /** The `Hold` objects whose work may still be running after the lock was lost. Undefined before the loss. */
   #lostHolds: Set<Hold> | undefined;
-  /**
-   * `#turns` counts the callers that have held the lock through this entry. Below this value, the lock passes to the
-   * next local caller without a check for waiting processes.
-   */
-  #queueCheckTurn = MAX_CONSECUTIVE_TURNS + 1n;
 
   /** @param isWatchNeeded - whether other code in this process needs the watch on the record */
   constructor(
@@ -81,7 +69,7 @@ export class HolderEntry extends ProcessHold {
     this.#grant = grant;
     this.#onLost = onLost;
     this.#isWatchNeeded = isWatchNeeded;
-    this.#since = this.clock.now();
+    this.#localTurns = new LocalTurns(target, grant.attempt, () => this.#watch());
     this.#mode = target.spec.mode;
     this.#seenInVersion = grant.version;
     this.#metadata = new MetadataPublisher(target, grant.attempt);
@@ -144,28 +132,27 @@ export class HolderEntry extends ProcessHold {
     return lease !== undefined && isTerminating(lease);
   }
 
-  /**
-   * Whether the next caller in this process may take over the lock. The first `MAX_CONSECUTIVE_TURNS` handovers are
-   * always allowed. The getter then checks the queue. If no other process waits, another `MAX_CONSECUTIVE_TURNS`
-   * handovers are allowed.
-   */
+  /** Whether the next local caller may take over an exclusive entry. */
   get mayBeHandedOver(): boolean {
-    if (this.#turns < this.#queueCheckTurn) return true;
-    const { othersWait } = this;
-    if (othersWait === undefined) {
-      this.#watch();
-      // It is unknown whether other processes wait. Allow `MAX_CONSECUTIVE_TURNS` more handovers while the watch syncs,
-      // and then release the lock.
-      return this.#turns < this.#queueCheckTurn + MAX_CONSECUTIVE_TURNS;
-    }
-    if (!othersWait) this.#queueCheckTurn = this.#turns + MAX_CONSECUTIVE_TURNS;
-    return !othersWait;
+    return this.#localTurns.mayPassMutex(this.#turns);
+  }
+
+  get isOpenToReaders(): boolean {
+    return this.#localTurns.isOpenToReaders;
+  }
+
+  /** Whether the permits of an ended hold may pass to this local caller. */
+  mayPassPermits(ended: Hold, { weight, data }: Caller): boolean {
+    if (this.#mode !== 'permit' || weight !== this.#target.spec.weight) return false;
+    return this.#localTurns.mayPassPermits(ended, data);
   }
 
   nextFence(): bigint {
-    const fence = this.#grant.version * FENCE_SCALE + this.#turns;
-    this.#turns += 1n;
-    return fence;
+    const turn = this.#turns;
+    this.#turns += 1;
+    // Others get permits while this entry lasts, so a token from its grant would fall behind theirs.
+    if (this.#mode === 'permit' && turn > 0) return this.#seenInVersion * FENCE_SCALE;
+    return this.#grant.version * FENCE_SCALE + BigInt(turn);
   }
 
   /**
@@ -194,21 +181,6 @@ export class HolderEntry extends ProcessHold {
       this.#target.view.stopWatch();
       this.#grant.attempt.session.seen(this.id, undefined);
     }
-  }
-
-  /** Whether other processes wait in the queue. Undefined if that cannot be known without a request. */
-  get othersWait(): boolean | undefined {
-    const { view } = this.#target;
-    const state = view.synced ? view.state() : undefined;
-    return state && hasWaiters(state.lease);
-  }
-
-  /** Like {@link othersWait}, but accepts a cached record that is up to a second old. */
-  get othersWaitedLately(): boolean | undefined {
-    const { view } = this.#target;
-    const isOld = !view.synced && this.clock.now() - this.#since >= WATCH_AFTER_MS;
-    const state = isOld ? undefined : view.state();
-    return state && hasWaiters(state.lease);
   }
 
   async release(rejoin?: Rejoin): Promise<boolean> {

@@ -1,5 +1,6 @@
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
+import { annotationPath, set, test } from '../../protocol/json-patch.ts';
 import { annotated, microTime, PERMITS_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { isPausedFor, limitOf } from '../../protocol/mode.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
@@ -16,6 +17,7 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { lockSpec, settle } from '../../protocol/settle.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
+import { failedTestAsConflict, type LeaseOutcome } from '../../kube/outcome.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { isKnownDead, readSession } from '../../session/liveness/session-state.ts';
 import { numberText } from '../../util/arguments.ts';
@@ -116,7 +118,7 @@ export function snapshotOf(
  * Changes how many permits of a semaphore may be in use. Holders keep their permits. This write grants no permits: the
  * waiters see the new limit and take any free permits themselves.
  *
- * Sends one PUT, CREATE or DELETE, or nothing if the limit is already correct.
+ * Sends one PUT, CREATE or DELETE, or nothing if the limit is already correct. After a conflict, it sends a PATCH.
  *
  * @param permits - from 0, which blocks all waiters, to 1,000,000; the declared number undoes the resize
  */
@@ -129,6 +131,7 @@ export async function resize(
   const { name, stated } = snapshot;
   const wanted = permits === stated ? undefined : { limit: permits, stated };
   const known = { lease: snapshot.record?.lease };
+  let writes = 0;
   return compareAndSwap<ResizeResult>(casContext, name.lease, known, (lease, inDoubt) => {
     const record = lease && parseRecord(lease);
     if (record && wanted && !isLockPaused(wanted)) checkIsSemaphore(record, name.original);
@@ -139,8 +142,11 @@ export async function resize(
     if (!isSameResizing(record?.resized, snapshot.record?.resized)) {
       return { result: { kind: 'changed', resized: record?.resized } };
     }
+    writes += 1;
+    const isBusy = writes > 1 && record && entriesOf(record).length > 0;
     return {
-      write: () => write(casContext, name, record, wanted),
+      write: () =>
+        isBusy ? patch(casContext, record, wanted) : write(casContext, name, record, wanted),
       done: (response) =>
         outcomeOf(record, shouldDelete(record, wanted) ? undefined : response, true),
     };
@@ -182,6 +188,24 @@ function write(
     );
   }
   return api.replace(annotated(record.lease, permits), limits);
+}
+
+/** Conflicts only with another resize. On a busy semaphore, a compare-and-swap may never find a gap. */
+async function patch(
+  { api }: CasContext,
+  { uid, lease }: LockRecord,
+  wanted: PermitsOverride | undefined,
+): Promise<LeaseOutcome> {
+  const path = annotationPath(PERMITS_ANNOTATION);
+  const operations = [
+    test('/metadata/uid', uid),
+    test(path, lease.metadata.annotations?.[PERMITS_ANNOTATION]),
+    set(path, wanted && formatResizing(wanted)),
+  ];
+  const outcome = await api.jsonPatch(lease.metadata.name, operations, {
+    fieldManager: RESIZE_FIELD_MANAGER,
+  });
+  return failedTestAsConflict(outcome);
 }
 
 /** Whether only the resize that is being undone has kept the Lease. */

@@ -26,9 +26,9 @@ export const SHARING: Readonly<Record<Mode, Sharing>> = {
    * so that writers do not starve.
    */
   shared: {
-    mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
+    mayJoin: (entry, isNew) => isNew || entry.isOpenToReaders,
     mayAcquireMore: true,
   },
-  /** Semaphore callers never share a holder entry: each entry holds the permits of a single caller. */
+  /** An entry holds the permits of one caller at a time. Only that caller's release passes it on. */
   permit: { mayJoin: () => false, mayAcquireMore: true },
 };

@@ -126,7 +126,9 @@ export class WaitMonitor {
     const isStalled = this.#isDue(history.update(record, this.#now) + waitersMs);
     // Measure the delay for each holder separately. In a busy semaphore the set of holders keeps changing, so a common
     // timer would never expire. A dead holder would then never be watched.
-    const holders = record.holders.filter(({ id }) => this.#isDue(history.sinceOf(id) + holdersMs));
+    const holders = record.holders.filter((entry) =>
+      this.#isDue(history.observeAt(entry, holdersMs)),
+    );
     // The process that has just arrived is alive, and observes the others. A crowd need not open the same watches.
     const isCovered = !this.#isDue(arrivalAt + observationDelays(record, Infinity).waitersMs);
     if (isCovered || (!isStalled && holders.length === 0)) {
@@ -235,18 +237,33 @@ export function checkBlockers({ context, name, view }: LockTarget): void {
 class HolderHistory {
   readonly #all = new Observation();
   #each = new Map<string, number>();
+  /** By session: when its newest entry was first seen among the holders. */
+  #newest = new Map<string, number>();
 
   /** Records the holders as seen at `now`. Returns the time since which the set of holders has been unchanged. */
   update({ holders }: LockRecord, now: number): number {
     const since = this.#all.observe(holders.map(({ id }) => id).join(' '), now);
     if (since === now) {
       this.#each = new Map(holders.map(({ id }) => [id, this.#each.get(id) ?? now]));
+      this.#newest = new Map();
+      for (const { id, session } of holders) {
+        this.#newest.set(session, Math.max(this.#sinceOf(id), this.#newest.get(session) ?? 0));
+      }
     }
     return since;
   }
 
+  /**
+   * When to start observing a holder. A session that keeps getting permits is alive, and watching it anew in each short
+   * wait would cost more than the grants. It may have abandoned one entry, so that exemption lasts only for a TTL.
+   */
+  observeAt({ id, session, ttl }: Entry, delayMs: number): number {
+    const since = this.#sinceOf(id);
+    return Math.min(this.#newest.get(session) ?? since, since + ttl * 1_000) + delayMs;
+  }
+
   /** The time at which this holder was first seen, regardless of changes to the other holders. */
-  sinceOf(id: string): number {
+  #sinceOf(id: string): number {
     return this.#each.get(id) ?? this.#all.since ?? 0;
   }
 }

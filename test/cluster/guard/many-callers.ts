@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Guarded } from '../../../harness/cluster/guarded.ts';
 import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
@@ -62,6 +63,22 @@ export function manyCallers(open: () => Guarded): void {
     await jobs[0]?.leasehold.semaphore('api', { permits: 50 }).run(() => undefined);
     resolve(undefined);
     await calls;
+  });
+
+  test('a busy process at the limit gives way to another process of its Pod', async () => {
+    const busy = pod.leasehold.semaphore('busy', { permits: 50 });
+    const events = pod.events.length;
+    let isServed = false;
+    const callers = Array.from({ length: 60 }, async () => {
+      while (!isServed) await busy.run(() => setTimeout(50));
+    });
+    await untilLimited([pod], 'busy', 1);
+    await sibling.leasehold.semaphore('busy', { permits: 50 }).run(() => undefined);
+    isServed = true;
+    await Promise.all(callers);
+    expect(pod.events.slice(events)).toContainEqual(
+      expect.objectContaining({ type: 'acquired', how: 'local' }),
+    );
   });
 
   test('a call that waits at the limit can be aborted, and leaves no entry', async () => {

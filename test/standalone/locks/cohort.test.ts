@@ -26,7 +26,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a);
   });
 
-  it('hand the lock to a waiting process after at most 16 consecutive local handovers', async () => {
+  it('hand the lock to a waiting process at the first release after 16 round trips', async () => {
     const { world, time, a, b } = new World();
     const order: string[] = [];
     const first = await time.settled(a.acquire('x'));
@@ -42,11 +42,8 @@ describe('callers of one lock in the same process', () => {
       await held.release();
     })();
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
-    await time.advance(1_500);
-    await first.release();
-    await time.settled(Promise.all([...works, other]));
-    expect(order.indexOf('b')).toBeGreaterThan(0);
-    expect(order.indexOf('b')).toBeLessThanOrEqual(17);
+    await time.settled(Promise.all([first.release(), ...works, other]));
+    expect(order.indexOf('b')).toBe(4);
     await world.closeAll(a, b);
   });
 

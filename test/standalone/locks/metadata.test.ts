@@ -45,7 +45,8 @@ describe('lock metadata', () => {
     });
     await time.settled(Promise.all(works), 5_000);
     const writes = world.requestsOn('x').filter((request) => request !== 'a watch');
-    expect(writes).toEqual(['a create', 'a remove']);
+    // At the first release, no watch shows yet that nobody else waits.
+    expect(writes).toEqual(['a create', 'a remove', 'a create', 'a remove']);
   });
 
   it('is rewritten when the next caller in the same process has held the lock for a second', async () => {

@@ -17,6 +17,7 @@ const SCENARIOS = [
   'shards',
   'shared',
   'reservations',
+  'busy-permits',
   'rests',
   'rollouts',
   'extending',

@@ -1,3 +1,4 @@
+import type { LeaseView } from '../../../kube/lease/lease-view.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
 import type { LockTarget } from '../context.ts';
@@ -14,6 +15,18 @@ export function isAtPrincipalLimit(record: LockRecord, principal: string | undef
     countOf(record.queue, principal) >= MAX_PER_PRINCIPAL.waiters ||
     countOf(record.holders, principal) >= MAX_PER_PRINCIPAL.holders
   );
+}
+
+/** The views on which the guard has enforced those limits. Without a guard, a Pod has a principal but no limit. */
+const limitedViews = new WeakSet<LeaseView>();
+
+/** Whether other processes of this principal may be waiting outside the queue, where no holder sees them. */
+export function mayKeepOthersOut(
+  view: LeaseView,
+  record: LockRecord,
+  principal: string | undefined,
+): boolean {
+  return limitedViews.has(view) && isAtPrincipalLimit(record, principal);
 }
 
 function countOf(entries: readonly Entry[], principal = ''): number {
@@ -44,6 +57,7 @@ export class FullQueue {
 
   onPrincipalLimit({ version, queue }: LockRecord): void {
     this.#limitedAtVersion = version;
+    limitedViews.add(this.#target.view);
     this.stayOut(queue.length, { limit: 'principal' });
   }
 

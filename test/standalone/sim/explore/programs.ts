@@ -96,6 +96,7 @@ export const PROGRAMS = {
   mutex: { a: write, b: write, c: write },
   'read-write': { a: read, b: read, c: write },
   semaphore: { a: takePermit, b: takePermit, c: takePermit },
+  'pass-permit': { a: together(takePermit, takePermit, takePermit), b: takePermit },
   'lock-all': { a: writeAll('x', 'y'), b: writeAll('y', 'x') },
   election: { a: lead, b: lead, c: lead },
   try: { a: write, b: inTurn(tryOnce, wait(200), tryOnce) },

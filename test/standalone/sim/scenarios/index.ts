@@ -1,5 +1,6 @@
 import type { Scenario } from '../scenario.ts';
 import { availability } from './availability.ts';
+import { busyPermits } from './busy-permits.ts';
 import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
@@ -26,6 +27,7 @@ import { shared } from './shared.ts';
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
   availability,
   busy,
+  busyPermits,
   cacheStalls,
   crowd,
   deaths,

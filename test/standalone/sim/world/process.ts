@@ -1,4 +1,5 @@
 import { ClientCore } from '../../../../src/client/client-core.ts';
+import { Principal } from '../../../../src/kube/principal.ts';
 import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts';
 import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import type { LockServer } from '../../../../src/lock-server/client/lock-server.ts';
@@ -24,6 +25,8 @@ import { SimulatedRequests, type ProcessRequests } from './requests.ts';
 import type { World } from './world.ts';
 
 export interface ProcessOptions {
+  /** The uid of the Pod by which the guard would identify the process. */
+  readonly principalPod?: string;
   /** The session TTL in seconds; 15 by default. */
   readonly ttl?: number;
   /** The option `crashDelay`. */
@@ -88,6 +91,7 @@ export class VirtualProcess {
       ttl,
       crashDelayMs: options.crashDelayMs,
       restAfter,
+      principal: new Principal(options.principalPod),
       announcer: this.#registeringSessions(options.announcer ?? SILENT),
       network: world.connections.of(this),
     };
@@ -322,7 +326,8 @@ export class VirtualProcess {
 
   #tracked(lock: string, held: Held, spec?: HoldSpec): Held {
     const { registry, progress, time } = this.#world;
-    const attempt = this.#attemptOf(held);
+    if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
+    const attempt = held.entry.id;
     const claim = {
       name: lock,
       who: `${this.name} (${String(held.fence)})`,
@@ -402,20 +407,6 @@ export class VirtualProcess {
       this.#world.fail(error);
       throw error;
     }
-  }
-
-  /**
-   * Returns the attempt id of the latest `acquired` event of this hold. Checking only the last `acquired` event is
-   * not enough, because several locks can be granted at once.
-   */
-  #attemptOf({ name, fence }: Held): string {
-    const acquired = this.events.findLast(
-      (event) => event.type === 'acquired' && event.lock === name && event.fence === fence,
-    );
-    if (acquired && 'attempt' in acquired) return acquired.attempt;
-    const unknown = new Error(`${this.name} holds ${String(fence)}, and was granted no such thing`);
-    this.#world.fail(unknown);
-    throw unknown;
   }
 }
 
