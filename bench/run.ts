@@ -36,6 +36,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'each primitive compared with Apache Curator, Redis and PostgreSQL (needs them, a JDK and Maven)',
     () => import('./primitives/measure.ts'),
   ],
+  permits: [
+    'a semaphore that three busy replicas share, also through the sidecar, compared with redis-semaphore (needs Redis); further arguments such as 10x20 set the permits and the milliseconds of work',
+    () => import('./permits/measure.ts'),
+  ],
   server: [
     'the lock server compared with Redis, PostgreSQL, Curator and etcd (needs them, a JDK and Maven); further arguments select scenarios',
     () => import('./lock-server/measure.ts'),
