@@ -109,7 +109,12 @@ export const BREAKS: readonly Break[] = [
 
   // The crash delay
   { step: 'A successor waits 3 s after a crash.' },
-  { step: 'An aborted callback that rejects keeps its hold for 3 s.' },
+  {
+    step: 'An aborted callback that rejects keeps its hold for 3 s.',
+    compare: [
+      { programs: /rejects on its signal/, facts: /(\(ms\)|emits (close-waits|expired)) rises/ },
+    ],
+  },
 
   // The sidecar, its clients and the fences
   { step: 'Durations for the sidecar need a unit.' },

@@ -35,7 +35,7 @@ def test_the_late_request_has_a_lower_token_than_the_next_holder(url, real, name
 
 
 def test_a_lock_delay_keeps_the_next_holder_out_until_the_request_has_ended(url, real, name):
-    request_seconds = 1
-    _, arrived = kill_during_a_request(url, name, lock_delay=request_seconds + 1)
+    crash_delay, request_seconds = 3, 4
+    _, arrived = kill_during_a_request(url, name, lock_delay=request_seconds + 1 - crash_delay)
     with real.lock(name, wait=TIMEOUT):
         assert time.monotonic() > arrived + request_seconds

@@ -64,7 +64,7 @@ export function checkCanStopCommands(): void {
 async function outlastRequests(delayMs: number): Promise<void> {
   if (delayMs === 0) return;
   printMessage(
-    `the command has crashed: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
+    `the command was killed: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
   );
   await delay(delayMs);
 }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 
 const fixture = useFixture();
-const CRASHED = /the command has crashed: waiting (\S+) s/;
+const CRASHED = /the command was killed: waiting (\S+) s/;
 
 /** Returns for how many seconds leasehold says that it waits after this script. */
 async function delayAfter(script: string, ...args: readonly string[]): Promise<string | undefined> {

@@ -44,7 +44,9 @@ test('if its watchdog process is killed, exec kills the command and releases the
   process.kill(watchdog, 'SIGKILL');
   const ended = await program.finished;
   expect(ended).toMatchObject({ code: 70 });
-  expect(ended.errors).toBe('leasehold: the watchdog was killed, so the command was ended\n');
+  expect(ended.errors).toBe(
+    'leasehold: the watchdog was killed, so the command was ended\nleasehold: the command was killed: waiting 3 s for its requests in flight\n',
+  );
   expect(ids.map(Number).some(isAlive)).toBe(false);
   expect(await fixture().lease('unwatched')).toBeUndefined();
 });

@@ -93,6 +93,21 @@ describe('@WhileLeading', () => {
     expect(cluster.leader('e')).toBe('b');
   });
 
+  it('keeps the term for 3 s if the method rejects on its abort', async () => {
+    const { Consumer } = leader(async ({ signal }) => {
+      await untilAborted(signal);
+      signal.throwIfAborted();
+    });
+    const { election } = await start('a', [Consumer]);
+    await start('b', [leader().Consumer]);
+    void election.resign();
+    await cluster.advance('2900ms');
+    expect(cluster.leader('e')).toBe('a');
+    await cluster.advance('1s');
+    expect(cluster.leader('e')).toBe('b');
+    expect([...warnings, ...errors]).toEqual([]);
+  });
+
   it('ends before any provider closes', async () => {
     const { Consumer, signals, finish } = slowLeader();
     const database = { onModuleDestroy: vi.fn() };

@@ -9,6 +9,8 @@ import { ENTRY_POINTS, type Work } from './entry-points.ts';
 
 const WORKS = {
   'waits for its signal': () => (handle) => firstAbort(handle().signal),
+  'rejects on its signal': () => (handle) =>
+    firstAbort(handle().signal).then(() => Promise.reject(new Error('aborted'))),
   'ignores its signal':
     ({ sleep }) =>
     () =>
@@ -81,7 +83,9 @@ export function* calls(isFull: boolean): Iterable<Program> {
     for (const [behavior, workOf] of Object.entries(WORKS))
       for (const [situation, steps] of Object.entries<Situation>(SITUATIONS))
         for (const [lifetime, remainingMs] of Object.entries(LIFETIMES)) {
-          if (!isFull && !isQuick(behavior, situation, lifetime)) continue;
+          // Apart from the crash delay, a rejection behaves like the other ends in each situation.
+          const isCrossed = isFull && behavior !== 'rejects on its signal';
+          if (!isCrossed && !isQuick(behavior, situation, lifetime)) continue;
           yield inTestCluster(`${api} ${behavior}, ${situation}, ${lifetime}`, async (stage) => {
             const { cluster, trace } = stage;
             if (api.includes('lock server')) cluster.server(SERVICE);
