@@ -43,6 +43,23 @@ spec:
       expression: >-
         !object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false) &&
         (owner.apiVersion in ['apps/v1', 'batch/v1'] || owner.kind == 'ReplicationController'))
+    # Other workloads evaluate no variables. Before Kubernetes 1.36, doing so while a policy is compiled can crash the API server.
+    - name: mentions-leasehold
+      expression: >-
+        (
+        dyn(object).?metadata.?labels.orValue({}).map(key, string(key)) +
+        dyn(object).?metadata.?annotations.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?schedulingGates.orValue([]).map(gate, string(gate.name)) +
+        dyn(object).?spec.?template.?metadata.?labels.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?template.?metadata.?annotations.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?template.?spec.?schedulingGates.orValue([]).map(gate, string(gate.name)) +
+        dyn(object).?spec.?jobTemplate.?metadata.?labels.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?jobTemplate.?metadata.?annotations.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?jobTemplate.?spec.?schedulingGates.orValue([]).map(gate, string(gate.name)) +
+        dyn(object).?spec.?jobTemplate.?spec.?template.?metadata.?labels.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?jobTemplate.?spec.?template.?metadata.?annotations.orValue({}).map(key, string(key)) +
+        dyn(object).?spec.?jobTemplate.?spec.?template.?spec.?schedulingGates.orValue([]).map(gate, string(gate.name)) +
+        []).exists(key, key.lowerAscii().matches('^(.{0,2}easehold|elasehold|l.{0,2}asehold|laesehold|le.{0,2}sehold|lesaehold|lea.{0,2}ehold|leaeshold|leas.{0,2}hold|leasheold|lease.{0,2}old|leaseohld|leaseh.{0,2}ld|leasehlod|leaseho.{0,2}d|leasehodl|leasehol.{0,2})'))
   variables:
     - name: kind
       expression: request.kind.kind

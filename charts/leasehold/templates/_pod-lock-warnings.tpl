@@ -39,6 +39,16 @@ matchConditions:
     expression: >-
       !object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false) &&
       (owner.apiVersion in ['apps/v1', 'batch/v1'] || owner.kind == 'ReplicationController'))
+  # Other workloads evaluate no variables. Before Kubernetes 1.36, doing so while a policy is compiled can crash the API server.
+  - name: mentions-leasehold
+    expression: >-
+      ({{- range $template := list "" "spec.?template.?" "spec.?jobTemplate.?" "spec.?jobTemplate.?spec.?template.?" }}
+      {{- range list "labels" "annotations" }}
+      dyn(object).?{{ $template }}metadata.?{{ . }}.orValue({}).map(key, string(key)) +
+      {{- end }}
+      dyn(object).?{{ $template }}spec.?schedulingGates.orValue([]).map(gate, string(gate.name)) +
+      {{- end }}
+      []).exists(key, key.lowerAscii().matches('^{{ include "leasehold.withTypo" "leasehold" }}'))
 variables:
   - name: kind
     expression: request.kind.kind

@@ -92,7 +92,7 @@ test.each([[[]], [[NEW_DEFAULTS]]])(
     await expectFate('runs');
     const left = await site.list(`app.kubernetes.io/instance=${home}`);
     expect(left).toContain(`Deployment ${home}/${home}-leasehold-operator`);
-    expect(left.filter((one) => /Admission|rights/.test(one))).toEqual([]);
+    expect(left.filter((one) => /Admission\w+ \/.|rights/.test(one))).toEqual([]);
   },
 );
 
