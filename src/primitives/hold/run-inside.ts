@@ -51,11 +51,10 @@ export async function runInside<T>(
   for (const { held, hold } of own) if (held === hold) hold.work.onStart();
   const scopes = own.map(({ scope }) => scope);
   const all = [...enclosingHolds(), ...own];
+  const keepLocks = (): Promise<void> | undefined => afterRejection(own);
   try {
     // The scopes capture this context for abort listeners, whose calls are then nested too.
-    const result = await enclosing.run(all, () =>
-      WorkScope.runAll(scopes, work, () => afterRejection(own)),
-    );
+    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work, keepLocks));
     for (const { held } of own) {
       const loss = lossOf(held);
       if (loss) throw loss;
