@@ -14,7 +14,7 @@ export const LABEL_VALUES = {
 
 export type LabelledKind = keyof typeof LABEL_VALUES;
 
-export interface UnknownValue {
+interface UnknownValue {
   readonly key: string;
   readonly value: string;
   readonly known: readonly string[];
