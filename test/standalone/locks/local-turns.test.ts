@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { findLockToPause, resize } from '../../../src/primitives/lock/resize.ts';
 import type { ConnectionEnd } from '../../../src/sidecar/connection.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { FORBIDDEN, must, sleep } from '../support/world/helpers.ts';
+import { FORBIDDEN, must, on, sleep } from '../support/world/helpers.ts';
 import { SidecarPod } from '../support/world/sidecars.ts';
 import { World } from '../support/world/world.ts';
 
@@ -186,7 +186,7 @@ describe('a busy semaphore', () => {
     );
     first.catch(() => undefined);
     expect(await world.time.settled(pool.run(({ fence }) => fence))).toBeGreaterThan(token);
-    expect(token).toBeGreaterThan(0n);
+    expect(world.a.eventsOf('acquired')).toMatchObject([{ how: 'created' }, { how: 'granted' }]);
   });
 
   it("gives a higher token to the sidecar's client after one whose process has ended", async () => {
@@ -221,16 +221,19 @@ describe('a busy semaphore', () => {
     for (const name of ['a', 'b']) world.process(name, { principalPod: 'one' });
     world.loop(60, () => world.pool('a', 50).run(() => world.work(200)));
     await world.time.advance(3_000);
-    expect((await world.timed(world.pool('b', 50).acquire(), 30_000)).took).toBeLessThan(20_000);
+    void world.pool('b', 50).run(() => undefined);
+    await world.time.advance(5_000);
+    expect(world.b.eventsOf('acquired')).toHaveLength(1);
   });
 
   it('passes no permit to a caller that wants more', async () => {
     const world = new BusyWorld();
     const pool = world.pool('a', 2);
     const [first] = await world.time.settled(Promise.all([pool.acquire(), pool.acquire()]));
-    const large = pool.acquire({ permits: 2, timeout: '5s' });
+    void pool.acquire({ permits: 2 });
     void first.release();
-    await expect(world.time.settled(large)).rejects.toMatchObject({ code: 'TIMEOUT' });
+    await world.time.advance(5_000);
+    expect(world.a.eventsOf('acquired')).toHaveLength(2);
   });
 
   it.each([20, 150])(
@@ -291,6 +294,20 @@ describe('a busy semaphore', () => {
       expect(seen.max).toBe(limit);
     },
   );
+
+  it('is resized while its record changes without a gap', async () => {
+    const world = new BusyWorld();
+    for (let index = 0; index < 6; index += 1) {
+      world.loop(1, () => world.pool(`p${String(index)}`, 4).run(() => world.work(20)));
+    }
+    await world.time.advance(1_000);
+    const admin = world.pool('admin', 4);
+    world.injectEach(on('admin', 'replace', 'x'), { kind: 'slow', there: 100, back: 5 });
+    const resizing = admin.resize(2).catch(() => undefined);
+    await world.time.advance(500);
+    expect((await world.time.settled(admin.status())).permits?.limit).toBe(2);
+    await resizing;
+  });
 
   it('frees the permits of a process that has crashed', async () => {
     const world = new BusyWorld();

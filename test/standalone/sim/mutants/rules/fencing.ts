@@ -37,7 +37,7 @@ export const fencing: Rules = {
     rule: 'plus the number of earlier turns on the entry',
     without: 'Two turns of one process have the same token.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: 'this.#turns += 1n;',
+    find: 'this.#turns += 1;',
     replace: '',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
