@@ -208,13 +208,16 @@ describe('a busy semaphore', () => {
     const world = new BusyWorld();
     const message =
       'denied request: leasehold-guard/full: one Pod or user may hold a lock at most 32 times at once';
+    const listed = new Set<string>();
     world.injectEach(
       ({ name, body }) => {
         const known = [...world.holders('x'), ...world.queue('x')];
         const ids =
           JSON.stringify(body ?? {}).match(/(?<=(holder|queue)\.leasehold\.dev(\/|~1))[\w-]+/g) ??
           [];
-        return name === 'x' && known.length >= 32 && ids.some((id) => !known.includes(id));
+        const isNew = (id: string): boolean => !known.includes(id) && !listed.has(id);
+        for (const id of known) listed.add(id);
+        return name === 'x' && known.length >= 32 && ids.some(isNew);
       },
       { ...FORBIDDEN, message },
     );
