@@ -35,7 +35,7 @@ let hasHidepid: boolean | undefined;
  * Whether `/proc` exists and shows our PID namespace. That of another namespace, as after `chroot /host` in a Pod, has
  * other numbers than our signals, so it proves nothing about a PID.
  */
-export function hasProcfs(): boolean {
+function hasProcfs(): boolean {
   // `NSpid` has one number for each level of namespaces, so it also detects PIDs that are equal by chance.
   return (isOwnNamespace ??=
     readStat('self')?.id === process.pid && !/^NSpid:\s+\d+\s+\d/m.test(read('self/status')));

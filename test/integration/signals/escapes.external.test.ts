@@ -125,6 +125,12 @@ needs(TERMINAL, installed('setsid', 'util-linux')).describe('a process that esca
       expect(program.errors).toContain('the command has crashed');
     });
 
+    test('a daemon without the variable LEASEHOLD_SUPERVISOR stays', async () => {
+      const { program, tool } = await run('env -u LEASEHOLD_SUPERVISOR setsid -f TOOL');
+      await program.printed(/exit 137/);
+      expect(isAlive(tool)).toBe(true);
+    });
+
     test('the child of an application without a lock stays', async () => {
       const { program, tool } = await run('TOOL', "await leasehold.lock('outer').run(() => {})");
       await program.printed(/exit 137/);
