@@ -152,9 +152,10 @@ describe("a pending call settles only after the client's cleanup, so that the pr
   });
 });
 
+// The callback rejects after its abort, so these times include the crash delay.
 it.each([
-  ['inside the work', '1s'],
-  ['outside the work', '6s'],
+  ['inside the work', '4s'],
+  ['outside the work', '9s'],
 ])(
   "close() does not deadlock if a lock's callback awaits a second lock, requested %s",
   async (where, within) => {

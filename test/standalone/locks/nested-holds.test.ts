@@ -33,7 +33,6 @@ it('a nested hold cannot extend a lock that has expired', async () => {
     hasExtended = true;
   };
   const outcome = outcomeOf(lock.run(work, { atMost: '1s' }));
-  await time.advance(3_000);
-  expect(await outcome).toBe('EXPIRED');
+  expect(await time.settled(outcome)).toBe('EXPIRED');
   expect(hasExtended).toBe(false);
 });
