@@ -33,7 +33,8 @@ export class AbortSource {
   /** Returns a function that checks the clock for each source. It keeps no hold in memory that has ended. */
   static clockCheckOf(sources: readonly AbortSource[]): () => void {
     return () => {
-      for (const source of sources) void source.#protection?.valid;
+      // eslint-disable-next-line @typescript-eslint/no-unused-expressions -- the getter aborts expired work
+      for (const source of sources) source.#protection?.valid;
     };
   }
 

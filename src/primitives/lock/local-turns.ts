@@ -121,7 +121,9 @@ export class LocalTurns {
   }
 
   get #roundTripMs(): number {
-    return (this.#target.context.api.lowestLatencyMs() ?? 0) + WRITE_MS;
+    const quickest = (this.#target.context.api.lowestLatencyMs() ?? 0) + WRITE_MS;
+    // On a server that has become slow, a handover costs as much as the last renewal.
+    return Math.max(quickest, this.#attempt.session.latencyMs);
   }
 
   get #now(): number {

@@ -68,7 +68,7 @@ async function createPod(namespace = 'default') {
     start: (...words: string[]): Program => Program.start(words, env),
     run: (...words: string[]): Promise<Finished> => Program.start(words, env).finished,
     /** Returns `at home` or `elsewhere`, or the error of `connect`. */
-    async connect(options: object = {}): Promise<string> {
+    connect: async (options: object = {}): Promise<string> => {
       const rest = `console.log((await leasehold.lock('home').tryAcquire()) ? 'elsewhere' : 'at home');
         await leasehold.close();`;
       const args = ['--input-type=module', '--eval', program(options, rest)];
@@ -144,7 +144,9 @@ describe('in a Pod whose kubeconfig names another cluster', () => {
     // A program that followed or checked this kubeconfig would fail.
     pod.setKubeconfig('{');
     const program = pod.start(...line.split(' '));
-    onTestFinished(async () => void (await program.killAll()));
+    onTestFinished(async () => {
+await program.killAll();
+});
     await expect
       .poll(() => program.output + program.errors)
       .toMatch(/listening|serves|leading|is ready/i);

@@ -241,12 +241,11 @@ describe('missed ticks', () => {
   });
 
   it('are replaced by one run for the most recent tick', async () => {
-    const last: JobOptions = EVERY_MINUTE;
-    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, last);
+    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, EVERY_MINUTE);
     await time.settled(a.close());
     await time.advance(10 * MINUTE);
-    crew.start('b', last);
-    crew.start('c', last);
+    crew.start('b', EVERY_MINUTE);
+    crew.start('c', EVERY_MINUTE);
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 

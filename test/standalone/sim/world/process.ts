@@ -327,7 +327,7 @@ export class VirtualProcess {
   #tracked(lock: string, held: Held, spec?: HoldSpec): Held {
     const { registry, progress, time } = this.#world;
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
-    const attempt = held.entry.id;
+    const { id: attempt } = (held as Hold).entry;
     const claim = {
       name: lock,
       who: `${this.name} (${String(held.fence)})`,
