@@ -1,3 +1,4 @@
+import { pause } from '../util/clock.ts';
 import { textOf } from '../util/errors.ts';
 import type { Leasehold } from '../client/leasehold.ts';
 import { membersOf, serviceOfMembers } from '../lock-server/server/service-names.ts';
@@ -25,6 +26,8 @@ export class LockServers {
    */
   readonly #loops = new Map<string, Promise<void>>();
   readonly #closing = new AbortController();
+  /** Epochs count whole seconds. Before this time, tokens could repeat those of a server that has just ended. */
+  readonly #servesFrom = Math.floor(Date.now() / 1_000 + 1) * 1_000;
 
   constructor(server: ApiServer) {
     this.#server = server;
@@ -55,6 +58,7 @@ export class LockServers {
   async #reconcile(namespace: string, service: string): Promise<void> {
     const { signal } = this.#closing;
     const leasehold = await this.#client(namespace);
+    await pause(leasehold.clock, Math.max(0, this.#servesFrom - Date.now()), signal);
     const members = leasehold.group(membersOf(service));
     let own: RunningServer | undefined;
     try {
