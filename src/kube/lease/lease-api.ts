@@ -98,6 +98,8 @@ export interface LeaseApi {
   backlogMs(): number;
   /** See {@link Requests.lowestLatencyMs}. */
   lowestLatencyMs(): number | undefined;
+  /** See {@link Requests.lastLatencyMs}. */
+  lastLatencyMs(): number | undefined;
   /** See {@link Requests.isOverloaded}. */
   isOverloaded(): boolean;
   /** See {@link Requests.expectEvents}. */
@@ -187,6 +189,7 @@ export function leaseApi(
     outage: () => requests.outage?.(),
     backlogMs: () => requests.backlogMs?.() ?? 0,
     lowestLatencyMs: () => requests.lowestLatencyMs?.(),
+    lastLatencyMs: () => requests.lastLatencyMs?.(),
     isOverloaded: () => requests.isOverloaded?.() ?? false,
     expectEvents: (canWait) => requests.expectEvents?.(canWait),
     waitOutBackoff: (waiter, signal) => requests.waitOutBackoff?.(waiter, signal),

@@ -93,6 +93,8 @@ export interface Requests {
   backlogMs?(): number;
   /** The lowest latency so far; undefined before the first response. */
   lowestLatencyMs?(): number | undefined;
+  /** The latency of the latest response; undefined before the first one. */
+  lastLatencyMs?(): number | undefined;
   /**
    * Waits while the API server is congested, and also while it is silent if `canWait` holds. This is for the requests
    * that replace a lost session, which the circuit does not hold back. Returns undefined if there is no backoff.

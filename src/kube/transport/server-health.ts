@@ -54,6 +54,7 @@ export class ServerHealth {
   #dials: Dials | undefined;
   #inFlight = 0;
   #lowestLatencyMs: number | undefined;
+  #lastLatencyMs: number | undefined;
   #probeFailure: Unknown | undefined;
   #hasWriteFailed = false;
 
@@ -73,6 +74,10 @@ export class ServerHealth {
   /** Tells a distant server from a congested one. Undefined before the first response. */
   get lowestLatencyMs(): number | undefined {
     return this.#lowestLatencyMs;
+  }
+
+  get lastLatencyMs(): number | undefined {
+    return this.#lastLatencyMs;
   }
 
   /** The latency of the latest response during the backoff, or 0. */
@@ -125,7 +130,10 @@ export class ServerHealth {
     this.#inFlight -= 1;
     if (!outcome) return;
     const hasResponse = outcome.kind !== 'unknown' || outcome.status !== undefined;
-    if (hasResponse) this.#lowestLatencyMs = Math.min(this.#lowestLatencyMs ?? Infinity, latencyMs);
+    if (hasResponse) {
+      this.#lowestLatencyMs = Math.min(this.#lowestLatencyMs ?? Infinity, latencyMs);
+      this.#lastLatencyMs = latencyMs;
+    }
     const baselineMs = Math.min(this.#lowestLatencyMs ?? Infinity, MAX_BASELINE_MS);
     if (latencyMs < baselineMs + QUICK_MS) {
       if (!skipsBacklog(outcome)) this.#dials = undefined;

@@ -121,9 +121,9 @@ export class LocalTurns {
   }
 
   get #roundTripMs(): number {
-    const quickest = (this.#target.context.api.lowestLatencyMs() ?? 0) + WRITE_MS;
-    // On a server that has become slow, a handover costs as much as the last renewal.
-    return Math.max(quickest, this.#attempt.session.latencyMs);
+    const { api } = this.#target.context;
+    // On a server that has become slow, a handover costs far more than the quickest response.
+    return Math.max((api.lowestLatencyMs() ?? 0) + WRITE_MS, api.lastLatencyMs() ?? 0);
   }
 
   get #now(): number {

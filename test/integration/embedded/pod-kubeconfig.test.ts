@@ -145,8 +145,8 @@ describe('in a Pod whose kubeconfig names another cluster', () => {
     pod.setKubeconfig('{');
     const program = pod.start(...line.split(' '));
     onTestFinished(async () => {
-await program.killAll();
-});
+      await program.killAll();
+    });
     await expect
       .poll(() => program.output + program.errors)
       .toMatch(/listening|serves|leading|is ready/i);

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
+import { RELEASE } from '../../../harness/util/releases.ts';
 import { Program } from '../../../harness/process/program.ts';
 import { registryProblem } from '../../../scripts/release/registry.ts';
 import { VERSION } from '../../../src/client/version.ts';
@@ -49,8 +50,8 @@ it(
 
     writeFileSync(join(directory(), 'CHANGELOG.md'), '## Unreleased\n\n## 7.8.9\n');
     expect(run('--check').stderr).toContain('the first heading');
-    writeFileSync(join(directory(), 'package.json'), '{ "version": "0.4.0" }');
-    expect(run('--check').stderr).toContain('0.4.0 is released');
+    writeFileSync(join(directory(), 'package.json'), JSON.stringify({ version: RELEASE.version }));
+    expect(run('--check').stderr).toContain(`${RELEASE.version} is released`);
   },
 );
 
