@@ -50,6 +50,8 @@ function withoutLeader(election: ObservedElection): ElectionProblem[] {
 function takenOver({ name, state, leader, last }: ObservedElection): ElectionProblem[] {
   if (state !== 'led' || last?.reason !== 'silent' || last.endedAgoSeconds > TAKEOVER_SECONDS)
     return [];
+  // A leader that has won again after an outage is not its own rival.
+  if (last.leader === leader) return [];
   return [
     {
       kind: 'taken-over',

@@ -1,10 +1,17 @@
 import type { Command, Problem } from './problem.ts';
 
+/** The identity of the lock servers inside an embedded API server, which cannot have replicas. */
+export const EMBEDDED_SERVER = 'lock-server-inside';
+
 interface ObservedLockServer {
   readonly namespace: string;
   readonly name: string;
   readonly lease: string;
-  readonly servers: readonly { readonly sessionState: string; readonly pod: string | null }[];
+  readonly servers: readonly {
+    readonly sessionState: string;
+    readonly process: string | null;
+    readonly pod: string | null;
+  }[];
   readonly parts: number;
   readonly partsWithoutServer: readonly number[];
 }
@@ -47,7 +54,7 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
       ],
     });
   }
-  if (others.length === 0) {
+  if (others.length === 0 && server.process !== EMBEDDED_SERVER) {
     problems.push({
       kind: 'single-server',
       severity: 'warning',

@@ -1,5 +1,6 @@
 import { holderOfEntry, type Holder } from '../diagnosis/holder/holder.ts';
 import { holderState } from '../diagnosis/holder/state.ts';
+import type { HolderEvidence } from '../diagnosis/holder/verdict.ts';
 import type { ObservedEntry, ObservedLock } from '../diagnosis/locks/observed-lock.ts';
 import { REACTION_MS } from '../diagnosis/locks/stall.ts';
 import type { Entry } from '../protocol/entry.ts';
@@ -43,6 +44,19 @@ export function observeLock(
     probableHolder: probableHolder(snapshot, facts),
     movedAt: changes.length === 0 ? undefined : Math.max(...changes),
   };
+}
+
+/** Like {@link observeLock}, for a session on its own. */
+export function observeSession(
+  snapshot: Snapshot,
+  session: SessionFacts,
+  restarts?: Restarts,
+): HolderEvidence {
+  const { lease, renewedAt, ttlSeconds: sessionTtl } = session;
+  const restart = restarts?.get(lease);
+  const evidence = { ...snapshot.evidence(session, sessionTtl), restart };
+  const state = holderState(snapshot.holderOf(session), evidence);
+  return { state, restart, renewedAt, sessionTtl };
 }
 
 function probableHolder(snapshot: Snapshot, facts: LockFacts): Holder | undefined {

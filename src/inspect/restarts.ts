@@ -7,6 +7,7 @@ import {
 import { collectionPath } from '../kube/lease/lease-list.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import type { Lease } from '../protocol/lease.ts';
+import { parseTime } from '../util/lenient-json.ts';
 import { factsOf, type SessionFacts } from './facts.ts';
 import { DEADLINE_MS, readPods, type PodInfo } from './surroundings.ts';
 
@@ -57,5 +58,8 @@ async function confirm(
   const session = factsOf(read.body);
   if (session.kind !== 'session' || session.uid !== listed.uid) return undefined;
   if (isProvenDead(pod, read.body, read.serverTime)) return 'proven';
-  return seemsRestarted(pod, session) ? 'probable' : undefined;
+  // The process wrote `acquireTime` by its node's clock, so a skew cannot make its own container look newer than that.
+  const startedAt = parseTime(read.body.spec?.acquireTime) ?? session.startedAt;
+  const isNewer = mayHaveRestarted(pod, { ...session, startedAt });
+  return isNewer && seemsRestarted(pod, session) ? 'probable' : undefined;
 }

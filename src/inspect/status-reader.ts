@@ -21,6 +21,7 @@ import { factsOf, type Facts, type SessionFacts } from './facts.ts';
 import { listPods, NO_PODS, type PodList } from './pod-list.ts';
 import { hasPodEntry, type PodLockView } from './pod-locks.ts';
 import { serverLockFacts } from './served.ts';
+import { lockStateOrProblem, scheduleState } from './shown-state.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, ScheduleView, View } from './views.ts';
 
@@ -240,7 +241,8 @@ function statusOf(view: View, at: number): Status {
 function statusFields(view: View) {
   switch (view.kind) {
     case 'Lock': {
-      const { state, permits, holding, waiting } = view;
+      const { permits, holding, waiting } = view;
+      const state = lockStateOrProblem(view);
       const holders = view.holders.map((one) => entryOf(one, one.fencingToken));
       const beyondQueue = view.pods?.beyondQueue.slice(0, MAX_WAITERS) ?? [];
       const queue = [
@@ -272,7 +274,7 @@ function statusFields(view: View) {
       };
     }
     case 'Schedule': {
-      const { state, run } = view;
+      const [state, { run }] = [scheduleState(view), view];
       if (!run) return { state };
       const { process, pod, session, began: since, fence } = run;
       const remainingSeconds = run.sessionRemainingSeconds;

@@ -16,8 +16,8 @@ export interface Status {
   /** Whether the lock or other primitive has a holder. Always false for a counter, a latch and a barrier. */
   readonly held: boolean;
   /**
-   * The state as `leasehold ls` shows it. Examples are `held` or `free` for a lock, `led` for an election, `running` or
-   * `idle` for a job, and `1 of 3 left` for a latch. See `docs/operations/cli.md`.
+   * The state as `leasehold ls` shows it. Examples are `held`, `reserved` or `free` for a lock, `led` for an election,
+   * `running`, `idle` or `paused` for a job, and `1 of 3 left` for a latch. See `docs/operations/cli.md`.
    */
   readonly state: string;
   /**

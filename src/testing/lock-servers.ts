@@ -1,13 +1,11 @@
 import { pause } from '../util/clock.ts';
 import { textOf } from '../util/errors.ts';
 import type { Leasehold } from '../client/leasehold.ts';
+import { EMBEDDED_SERVER } from '../diagnosis/lock-servers.ts';
 import { membersOf, serviceOfMembers } from '../lock-server/server/service-names.ts';
 import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import type { ApiServer } from './api-server/api-server.ts';
 import { connectToServer } from './connect-to-server.ts';
-
-/** The identity of all embedded lock servers. */
-const IDENTITY = 'lock-server-inside';
 
 interface RunningServer {
   stop(): Promise<void>;
@@ -63,7 +61,7 @@ export class LockServers {
     let own: RunningServer | undefined;
     try {
       for await (const { members: all } of members.observe({ signal })) {
-        if (all.every(({ session }) => session.startsWith(`${IDENTITY}-`))) {
+        if (all.every(({ session }) => session.startsWith(`${EMBEDDED_SERVER}-`))) {
           own ??= serve(leasehold, service);
         } else {
           await own?.stop();
@@ -80,7 +78,7 @@ export class LockServers {
     if (!client) {
       const options = {
         namespace,
-        identity: IDENTITY,
+        identity: EMBEDDED_SERVER,
         ttl: '5s',
         checkPermissions: false,
       } as const;

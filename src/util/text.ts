@@ -2,7 +2,7 @@
 export function durationText(seconds: number): string {
   if (seconds === Infinity) return '?';
   const whole = Math.floor(Math.abs(seconds));
-  const sign = seconds < 0 ? '-' : '';
+  const sign = seconds <= -1 ? '-' : '';
   const [minutes, hours, days] = [60, 3_600, 86_400].map((unit) => Math.floor(whole / unit));
   if (whole < 120) return `${sign}${String(whole)}s`;
   if (whole < 600) return `${sign}${units(minutes, 'm', whole % 60, 's')}`;

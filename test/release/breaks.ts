@@ -162,6 +162,7 @@ export const BREAKS: readonly Break[] = [
   { step: '`deploy/limit-writes` is part of `deploy`.' },
 
   // Diagnosis
+  { step: '`status().state` is the word that `ls` shows.' },
 ];
 
 /** Returns the findings of a compatibility test that no break explains. */

@@ -1,4 +1,5 @@
 import { holderName } from '../../diagnosis/holder/name.ts';
+import { skippedDelayWarning } from '../../diagnosis/holder/removal.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
@@ -15,7 +16,7 @@ import { eventsOf } from '../../inspect/surroundings.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import { writeReleaseRequests } from '../../primitives/lock/release-request.ts';
-import type { SessionState } from '../../session/liveness/session-state.ts';
+import { isKnownDead, type SessionState } from '../../session/liveness/session-state.ts';
 import { deletePodAdvice } from '../output/pod-advice.ts';
 import { podsNotListed } from '../output/pod-lines.ts';
 import {
@@ -51,8 +52,9 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
       const ofLeasehold = snapshot
         .withoutInternalLocks(chosen)
         .filter((one) => one.kind !== 'other');
+      const wanted = kind === 'job' ? 'schedule' : kind;
       const facts =
-        kind === 'all' ? chosen : ofLeasehold.filter((one) => (kind ?? one.kind) === one.kind);
+        kind === 'all' ? chosen : ofLeasehold.filter((one) => (wanted ?? one.kind) === one.kind);
       return {
         snapshot,
         facts,
@@ -143,7 +145,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
         holder: holder && {
           ...holder,
           owner: classify(holder),
-          warning: stealWarning(holder, namespace),
+          warning: [...delayWarning(holder), stealWarning(holder, namespace)].join(' '),
           take: () => take(run.casContext, name, holder),
         },
         noHolderMessage: !record
@@ -188,6 +190,11 @@ function stealWarning(found: FoundHolder, namespace: string): string {
     case 'reservation':
       return reservationWarning(holder, namespace);
   }
+}
+
+function delayWarning({ id, entry, session }: FoundHolder): string[] {
+  const isAbandoned = session?.state === 'present' && isKnownDead(session, id);
+  return entry?.lockDelay && !isAbandoned ? [skippedDelayWarning(entry.lockDelay)] : [];
 }
 
 function processStealWarning(session: SessionState | undefined, namespace: string): string {

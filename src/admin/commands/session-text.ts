@@ -1,18 +1,15 @@
 import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
 import { holderName, reservationText } from '../../diagnosis/holder/name.ts';
 import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { validityLeftMs } from '../../diagnosis/holder/removal.ts';
 import { editText } from '../../protocol/edited-reservation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { MARGIN } from '../../protocol/validity.ts';
 import { reservedByText } from '../../protocol/reservation.ts';
 import type { PresentSession, SessionState } from '../../session/liveness/session-state.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { isSilent, sessionHolder, stateOf } from '../repair/session-holder.ts';
-
-/** The API server's timestamps have a resolution of one second. */
-const RESOLUTION_MS = 1_000;
 
 /**
  * Describes a session in a few words.
@@ -91,9 +88,7 @@ export function partyName({ session, text = '' }: Party): string {
  * partitioned process may rely on its locks for that long.
  */
 export function remainingValidityMs(session: SessionState): number {
-  if (session.state !== 'present') return 0;
-  const left = session.ttl * (1 - MARGIN) - (session.renewedAgo ?? 0) + RESOLUTION_MS;
-  return session.renewedAgo !== undefined && left <= 0 ? 0 : Math.max(RESOLUTION_MS, left);
+  return session.state === 'present' ? validityLeftMs(session.ttl, session.renewedAgo) : 0;
 }
 
 export function seconds(milliseconds: number): string {

@@ -30,7 +30,7 @@ export interface LockBackend {
 export interface ListFlags extends ClusterFlags {
   readonly allNamespaces?: true;
   readonly output?: 'json' | 'wide';
-  readonly kind?: 'lock' | 'session' | 'election' | 'schedule' | 'state' | 'server' | 'all';
+  readonly kind?: 'lock' | 'session' | 'election' | 'job' | 'schedule' | 'state' | 'server' | 'all';
   readonly selector?: string;
   readonly deadlocks?: true;
   readonly headers: boolean;

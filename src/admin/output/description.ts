@@ -23,9 +23,10 @@ import type {
 } from '../../inspect/views.ts';
 import { advice, MAX_POD_PROBLEMS, type Advice } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
-import { scheduleState, stateCell } from './listing.ts';
+import { stateCell } from './listing.ts';
 import { metadataText, modeText } from '../../cli-runtime/output/holder-text.ts';
-import { isGroup, isReserved } from '../../inspect/lock-kinds.ts';
+import { isGroup } from '../../inspect/lock-kinds.ts';
+import { lockState, scheduleState } from '../../inspect/shown-state.ts';
 import { paintStdout, terminalWidth } from '../../cli-runtime/output/paint.ts';
 import { listPodsCommand, podHolderFields, unlistedPodsText } from './pod-lines.ts';
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
@@ -115,7 +116,7 @@ function* lockLines(
   yield* fieldLines([
     ['Lock', printable(view.name)],
     ...whereFields(view),
-    ['State', isReserved(view) ? 'reserved' : coloured(view.state)],
+    ['State', coloured(lockState(view))],
     ...holdersFields(view),
   ]);
   for (const holder of view.holders) {
@@ -460,7 +461,9 @@ function sessionText(entry: EntryView): string {
   const old = formatIfSet(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
   switch (sessionState) {
     case 'live':
-      return `live: ${leftText(entry)} of its ttl left${old}${entry.silentSeconds === null ? '' : ', has missed a renewal'}`;
+      return entry.silentSeconds === null
+        ? `live: ${leftText(entry)} of its ttl left${old}`
+        : `${coloured('silent')}: has missed a renewal, ${leftText(entry)} of its ttl left${old}`;
     case 'overdue':
       return `${coloured('overdue')}: not renewed for ${leftText(entry).replace('-', '')} beyond its ttl${old}`;
     case 'blank':

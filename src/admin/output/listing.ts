@@ -14,7 +14,7 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import { holdersText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
-import { isReserved } from '../../inspect/lock-kinds.ts';
+import { lockState, lockStateOrProblem, scheduleState } from '../../inspect/shown-state.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
 import { whenText } from './schedule-lines.ts';
 import { tableLines, type Cell, type Column } from '../../cli-runtime/output/table.ts';
@@ -67,6 +67,7 @@ function styledLines<Row>(
 }
 
 const COLOURS: Readonly<Record<string, Colour>> = {
+  silent: 'yellow',
   overdue: 'yellow',
   paused: 'yellow',
   blank: 'red',
@@ -82,16 +83,9 @@ export function stateCell(state: string): Cell {
   return { text: state, colour: COLOURS[state] };
 }
 
-/** A Pod's session never expires, so `held` alone would hide a holder that does no work. */
 function lockStateCell(view: LockView): Cell {
-  if (isReserved(view)) return stateCell('reserved');
-  const { state, holders, pods } = view;
-  const problem = pods?.problems.find(({ pod }) =>
-    holders.some(
-      ({ podLock }) => podLock?.name === pod.name && podLock.namespace === pod.namespace,
-    ),
-  );
-  return state === 'held' && problem ? { text: problem.kind, colour: 'yellow' } : stateCell(state);
+  const text = lockStateOrProblem(view);
+  return text === lockState(view) ? stateCell(text) : { text, colour: 'yellow' };
 }
 
 const namespaceColumn: Column<View> = {
@@ -206,11 +200,6 @@ const TABLES: readonly (readonly [kind: Table, columns: readonly Column<View>[]]
   ['session', sessionColumns],
   ['other', otherColumns],
 ];
-
-/** The state to display. A paused job is shown as `paused` only after its current run has finished. */
-export function scheduleState({ state, paused }: ScheduleView): string {
-  return paused && state === 'idle' ? 'paused' : state;
-}
 
 function outcomeCell({ last }: ScheduleView): Cell {
   const isOk = !last || last.outcome === 'done';

@@ -3,7 +3,7 @@ import { addClusterOptions } from '../../cli-runtime/connection-options.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import type { ListFlags } from '../../admin/commands/with-locks.ts';
 
-const KINDS = ['lock', 'election', 'session', 'schedule', 'state', 'server', 'all'];
+const KINDS = ['lock', 'election', 'session', 'job', 'schedule', 'state', 'server', 'all'];
 
 const MANUAL = `
 Reads the state from Leases. It sends only list requests and needs the verb list
@@ -13,6 +13,7 @@ that nobody holds or waits for has no Lease and is not listed.
 The state of a lock
   held         its holder renews its session
   reserved     a reservation holds it, until 'leasehold unreserve'
+  silent       its holder has missed a renewal, and has probably ended
   overdue      the session was not renewed within its TTL. The first waiter
                takes the lock over. Without a waiter, the lock stays overdue
                until a process requests it.

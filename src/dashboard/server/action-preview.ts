@@ -1,15 +1,24 @@
-import { holderOf, runsClient, type ProcessHolder } from '../../diagnosis/holder/holder.ts';
-import { processName } from '../../diagnosis/holder/name.ts';
+import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
+import { holderName, processName } from '../../diagnosis/holder/name.ts';
+import {
+  podRemoval,
+  processRemoval,
+  skippedDelayWarning,
+  type Removal,
+} from '../../diagnosis/holder/removal.ts';
+import { verdictText, type HolderEvidence } from '../../diagnosis/holder/verdict.ts';
+import type { Severity } from '../../diagnosis/problem.ts';
+import { observeLock, observeSession } from '../../inspect/observe-lock.ts';
 import { readRestarts } from '../../inspect/restarts.ts';
 import { isMissing } from '../../kube/outcome.ts';
-import type { Transport } from '../../kube/transport/transport.ts';
+import type { Requests } from '../../kube/transport/requests.ts';
 import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
-import type { SessionFacts } from '../../inspect/facts.ts';
+import type { LockFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
-import { durationText, listed } from '../../cli-runtime/output/text.ts';
+import { listed } from '../../cli-runtime/output/text.ts';
 import { deleteLockingPod, deletePod } from './actions.ts';
 import type { Action, RepairPrompt, Risk } from '../shared/messages.ts';
 
@@ -17,7 +26,11 @@ const DEADLINE_MS = 3_000;
 const MAX_NAMES = 5;
 
 const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
-const UNSAFE: Risk = { tone: 'bad', text: 'Two processes might use the lock at once.' };
+const RISKS: Readonly<Record<Severity, Risk>> = {
+  bad: { tone: 'bad', text: 'Two processes might use the lock at once.' },
+  warning: { tone: 'warn', text: 'The holder may not have stopped yet.' },
+  info: { tone: 'quiet', text: 'The holder does not rely on the lock any more.' },
+};
 
 /**
  * Describes how a repair, such as a forced release, would affect the lock's holders. In the confirmation dialog, this
@@ -32,7 +45,7 @@ interface ActionPreview extends Pick<RepairPrompt, 'risk'> {
 export async function previewAction(
   action: Action,
   snapshot: Snapshot,
-  transport: Transport,
+  requests: Requests,
 ): Promise<ActionPreview> {
   const { repair, namespace, target } = action;
   switch (repair) {
@@ -47,126 +60,122 @@ export async function previewAction(
       return { facts: [['holder', listed(names, MAX_NAMES)]], said, risk: SAFE };
     }
     case 'resign':
+      return { risk: { tone: 'good', text: 'Two processes cannot lead at once.' } };
     case 'delete-pod':
       return { risk: SAFE };
-    case 'revoke': {
-      const session = snapshot.sessionNamed(namespace, target);
-      const why = session && (await whyProbablyDead(session, snapshot, transport));
-      return { risk: why === undefined ? UNSAFE : { tone: 'quiet', text: why } };
+    case 'revoke':
+      return previewRevocation(action, snapshot, requests);
+    case 'take': {
+      const facts = snapshot.lockNamed(namespace, target);
+      const { attempt = '' } = action;
+      if (!facts) return { risk: RISKS.bad };
+      const preview = facts.unreadableHolders.includes(attempt) ? previewUnreadable : previewTake;
+      return preview(facts, attempt, snapshot, requests);
     }
-    case 'take':
-      return previewForcedRelease(action, snapshot, transport);
     default:
       return {};
   }
 }
 
-async function previewForcedRelease(
-  { namespace, target, attempt }: Action,
-  snapshot: Snapshot,
-  transport: Transport,
-): Promise<ActionPreview> {
-  const view = lockNamed(snapshot, namespace, target);
-  if (!view || attempt === undefined) return { risk: UNSAFE };
-  const isReadable = !view.unreadableHolders.includes(attempt);
-  const shown = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
-  if (!shown && isReadable) return { risk: UNSAFE };
-  const holder = shown && holderOf<PodLockView>(shown);
-  switch (holder?.kind) {
-    case undefined:
-    case 'process':
-      return previewTakeFromProcess(holder, { namespace, isReadable }, snapshot, transport);
-    case 'pod':
-      return previewTakeFromPod(holder.pod, view, transport);
-    case 'reservation':
-      return { risk: UNSAFE };
-  }
+/** Only renders the diagnosis, so that a dialog cannot contradict the page behind it. */
+function present(
+  { severity, warnings }: Removal,
+  ...verdict: string[]
+): Required<Pick<ActionPreview, 'risk' | 'said'>> {
+  return { risk: RISKS[severity], said: [...verdict, ...warnings] };
 }
 
-/** @param holder - undefined if the entry is unreadable, and matches no session */
-async function previewTakeFromProcess(
-  holder: ProcessHolder | undefined,
-  { namespace, isReadable }: { readonly namespace: string; readonly isReadable: boolean },
+function presentProcess(who: string, holder: HolderEvidence, now: number) {
+  return present(processRemoval(holder, now), `${who} ${verdictText(holder, now)}.`);
+}
+
+async function previewRevocation(
+  { namespace, target }: Action,
   snapshot: Snapshot,
-  transport: Transport,
+  requests: Requests,
 ): Promise<ActionPreview> {
-  const session = holder && snapshot.sessionNamed(namespace, holder.session);
-  const why = await whyProbablyDead(session, snapshot, transport);
-  const { renewed = null } = session ? snapshot.view(session) : {};
+  const session = snapshot.sessionNamed(namespace, target);
+  if (!session || !runsClient(snapshot.holderOf(session))) return { risk: RISKS.bad };
+  const holder = observeSession(snapshot, session, await readRestarts(requests, [session]));
+  return presentProcess('The process', holder, snapshot.at);
+}
+
+async function previewTake(
+  facts: LockFacts,
+  attempt: string,
+  snapshot: Snapshot,
+  requests: Requests,
+): Promise<ActionPreview> {
+  const view = snapshot.view(facts);
+  const pod = view.holders.find((one) => one.attempt === attempt)?.podLock;
+  if (pod) return previewTakeFromPod(pod, view, requests);
+  const sessions = facts.holders
+    .filter(({ id }) => id === attempt)
+    .flatMap((entry) => snapshot.sessionOf(facts.namespace, entry) ?? []);
+  const { holders } = observeLock(snapshot, facts, await readRestarts(requests, sessions));
+  const entry = holders.find(({ id }) => id === attempt);
+  if (!entry || !runsClient(entry.holder)) return { risk: RISKS.bad };
+  const preview = {
+    facts: [['holder', holderName(entry.holder, 'label')] as const],
+    ...presentProcess('The holder', entry, snapshot.at),
+  };
+  if (entry.lockDelay === 0 || entry.state === 'abandoned') return preview;
   return {
-    facts: [
-      ['holder', holder ? `${isReadable ? '' : 'probably '}${processName(holder)}` : 'unknown'],
-      ...(renewed === null ? [] : [['renewed', renewed] as const]),
-    ],
-    said: why === undefined ? warnings(holder, session, isReadable) : [],
-    risk: why === undefined ? UNSAFE : { tone: 'quiet', text: why },
-    first:
-      why === undefined && !isReadable && holder?.pod
-        ? deletePod(namespace, holder.pod)
-        : undefined,
+    ...preview,
+    risk: RISKS.bad,
+    said: [...preview.said, skippedDelayWarning(entry.lockDelay)],
   };
 }
 
-/** A Pod that holds a lock by its label runs no code of leasehold, so the Pod never notices a forced release. */
+async function previewUnreadable(
+  facts: LockFacts,
+  attempt: string,
+  snapshot: Snapshot,
+  requests: Requests,
+): Promise<ActionPreview> {
+  const { namespace } = facts;
+  const probable = snapshot.view(facts).probableHolders.find((one) => one.attempt === attempt);
+  const session = probable && snapshot.sessionNamed(namespace, probable.session);
+  if (!session) {
+    const unknown = {
+      state: 'missing',
+      restart: undefined,
+      renewedAt: undefined,
+      sessionTtl: 0,
+    } as const;
+    return {
+      facts: [['holder', 'unknown']],
+      ...presentProcess('The holder', unknown, snapshot.at),
+    };
+  }
+  if (!runsClient(snapshot.holderOf(session))) return { risk: RISKS.bad };
+  const holder = observeSession(snapshot, session, await readRestarts(requests, [session]));
+  const { risk, said } = presentProcess('The holder', holder, snapshot.at);
+  const preview = { facts: [['holder', `probably ${processName(probable)}`] as const], risk, said };
+  if (holder.state !== 'live') return preview;
+  const { pod } = session;
+  const stop = `${pod ? 'Delete its Pod' : 'Stop its process'} first, and remove its entry once the process has exited.`;
+  return { ...preview, said: [...said, stop], first: pod ? deletePod(namespace, pod) : undefined };
+}
+
 async function previewTakeFromPod(
   holder: PodLockView,
   lock: LockView,
-  transport: Transport,
+  requests: Requests,
 ): Promise<ActionPreview> {
-  const name = podText(holder, lock.namespace);
   const path = `/api/v1/namespaces/${holder.namespace}/pods/${holder.name}`;
-  const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
+  const read = await requests.request({ method: 'GET', path, deadline: DEADLINE_MS });
   const pod = read.kind === 'done' ? lockingPod(read.body) : undefined;
-  const facts = [['holder', name] as const];
-  if (holder.job !== undefined && !mayBeCopied(holder, lock)) {
-    const said = [
-      `Job ${holder.job} holds the lock across its Pods. The next holder may find its work unfinished, or run concurrently with ${name}.`,
-      'Delete the Job instead, with --cascade=foreground --wait=false: the operator releases the lock when its Pods have ended.',
-    ];
-    return { facts, said, risk: UNSAFE };
-  }
-  if (isMissing(read) || (pod && pod.uid !== holder.uid)) {
-    const text = `${name} is gone. If it was deleted by force, its containers may still run.`;
-    return { facts, said: [], risk: { tone: 'quiet', text } };
-  }
-  if (pod?.end === 'proven') {
-    return { facts, said: [], risk: { tone: 'quiet', text: `${name} has ended.` } };
-  }
-  if (pod ? pod.lockNamespace !== lock.namespace : mayBeCopied(holder, lock)) {
-    const said = [
-      `${name} ${pod ? 'uses' : 'might use'} a different lock, whose Lease is in another namespace. If this Lease was restored from a backup, it lists the Pod as a holder by mistake, and that entry is safe to remove.`,
-      'If the Pod does hold this lock, it keeps running concurrently with the next holder.',
-    ];
-    return { facts, said, risk: UNSAFE };
-  }
-  const token = 'Only the fencing token then protects your data.';
-  if (pod?.deletionDeadline !== undefined) {
-    const said = [
-      `${name} is terminating, but may keep running concurrently with the next holder. ${token}`,
-      `Make sure first that the Pod has stopped, or that node ${pod.node} is shut down.`,
-    ];
-    return { facts, said, risk: UNSAFE };
-  }
-  const effect = pod?.phase === 'Pending' ? 'may still start' : 'will keep running';
-  const said = [
-    `${name} ${effect} concurrently with the next holder, and will not notice that it has lost the lock. ${token}`,
-    'Delete the Pod instead: the operator releases the lock when the Pod has ended.',
-  ];
-  return { facts, said, risk: UNSAFE, first: deleteLockingPod(holder, lock) };
-}
-
-function warnings(
-  holder: ProcessHolder | undefined,
-  session: SessionFacts | undefined,
-  isReadable: boolean,
-): string[] {
-  const soon = durationText(Math.ceil((session?.ttlSeconds ?? 0) / 3));
-  const notices = `The holder is alive. It keeps working until it notices that it has lost the lock: within ${soon}, or later if it cannot reach the API server.`;
-  if (isReadable) return [notices, 'Until then, only the fencing token protects your data.'];
-  const what = holder?.pod ? 'Delete its Pod' : 'Stop its process';
-  return [
-    `The holder is alive. ${what} first, and remove its entry from the Lease once the process has exited.`,
-  ];
+  const removal = podRemoval(
+    { ...holder, mayBeCopied: mayBeCopied(holder, lock) },
+    isMissing(read) ? 'missing' : pod,
+    lock.namespace,
+  );
+  return {
+    facts: [['holder', podText(holder, lock.namespace)]],
+    ...present(removal),
+    first: removal.isDeletionSafer && deleteLockingPod(holder, lock),
+  };
 }
 
 export function lockNamed(
@@ -176,30 +185,4 @@ export function lockNamed(
 ): LockView | undefined {
   const facts = snapshot.lockNamed(namespace, name);
   return facts && snapshot.view(facts);
-}
-
-/** Explains why the session's process has probably exited. Undefined if it is alive. */
-async function whyProbablyDead(
-  session: SessionFacts | undefined,
-  snapshot: Snapshot,
-  transport: Transport,
-): Promise<string | undefined> {
-  if (!session)
-    return 'The holder counts as dead, because its heartbeat Lease is gone. If its process is in fact still running, it might work concurrently with the next holder until its TTL expires (15s by default).';
-  const { state, renewedAgoSeconds } = snapshot.view(session);
-  if (state === 'blank') {
-    return 'The holder was already declared dead: its heartbeat Lease was revoked. If its process is in fact still running, it might work concurrently with the next holder until its TTL expires (15s by default).';
-  }
-  if (state === 'overdue') {
-    const ago = renewedAgoSeconds === null ? '' : ` ${durationText(renewedAgoSeconds)} ago`;
-    return `The holder stopped renewing${ago}. If it was only frozen, it might still write to your data when it resumes.`;
-  }
-  const { namespace, pod } = session;
-  if (pod === undefined) return undefined;
-  const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
-  const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
-  if (isMissing(read)) return `Pod ${pod} is gone.`;
-  const restart = (await readRestarts(transport, [session])).get(session.lease);
-  if (!restart) return undefined;
-  return `The process has ${restart === 'proven' ? '' : 'probably '}exited: the container in Pod ${pod} was restarted.`;
 }

@@ -3,6 +3,8 @@ import { holderName } from '../../diagnosis/holder/name.ts';
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/requests.ts';
 import { isComplete } from '../../protocol/schedule.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import { unlessThrown } from '../../util/errors.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -48,10 +50,12 @@ type ActionOverrides = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
 /** Builds a dashboard action (a button) for the lock, election, job or session in this Lease. */
 export function actionOn(
   repair: Repair,
-  { namespace, lease }: Pick<LeaseNames, 'namespace' | 'lease'>,
+  { namespace, lease, name = lease }: Pick<LeaseNames, 'namespace' | 'lease'> & Partial<LeaseNames>,
   overrides: ActionOverrides = {},
 ): Action {
-  return { repair, label: REPAIRS[repair].label, namespace, target: lease, ...overrides };
+  // The name comes from an annotation. If somebody has edited that, it would select another Lease.
+  const target = unlessThrown(() => leaseName(name).lease) === lease ? name : lease;
+  return { repair, label: REPAIRS[repair].label, namespace, target, ...overrides };
 }
 
 export function removeEntry(lock: LockView, attempt: string): Action {

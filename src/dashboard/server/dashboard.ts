@@ -174,6 +174,7 @@ export class Dashboard implements Handlers {
 
   async #page(segments: readonly string[]): Promise<Page> {
     const subject = parseSubject(segments);
+    if (subject.kind === 'lock') this.#feed.viewed(subject);
     const [from, search = ''] = segments.slice(3);
     const query = { from: Math.floor(Number(from)) || 0, search };
     const snapshot = this.#feed.snapshot();

@@ -74,7 +74,11 @@ export class Dialogs {
     const run = new DialogRun({ ...this.#cluster, namespace: action.namespace });
     const code = perform(action, values, run);
     const ended = code.then(
-      (result): RepairOutcome => ({ isDone: result === 0, said: run.said }),
+      (result): RepairOutcome => ({
+        // A session that was revoked already may still have had locks to free.
+        isDone: result === 0 && (!run.wasAlreadySo || action.repair === 'revoke'),
+        said: run.said,
+      }),
       (error: unknown): RepairOutcome => ({
         isDone: false,
         said: [...run.said, withConnectionFlags(textOf(error))],
@@ -142,6 +146,7 @@ export class Dialogs {
     const outcome = await ended;
     if (!isYes || !outcome.isDone) return outcome;
     if (action.repair === 'delete-pod') history.podDeleted(action, snapshot, at);
+    if (action.repair === 'take') history.takenByForce(action);
     const { target, lock, lockingPod } = action;
     const namespace = lockingPod?.lockNamespace ?? action.namespace;
     const name = action.repair === 'ask' ? target : lock;
@@ -199,7 +204,8 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
     case 'take':
       return release(target, { ...flags, force: true, ...(attempt && { attempt }) });
     case 'revoke':
-      return runRevoke(target, flags);
+      // Watching the session could take minutes. The preview judges it, and a renewal of a silent one stops the repair.
+      return runRevoke(target, { ...flags, now: true });
     case 'resign':
       return runResign(target, flags);
     case 'resize':
@@ -214,8 +220,9 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
   }
 }
 
-/** The fields of the JSON report of `leasehold release --ask` that the dialog uses. */
-interface ReleaseResult {
+/** The fields of a command's JSON report that the dialog uses. */
+interface Report {
+  readonly result?: string;
   readonly asked?: readonly string[];
   /** The attempt ids of the holders that have not released the lock. Null if that is unknown. */
   readonly kept?: readonly string[] | null;
@@ -224,6 +231,8 @@ interface ReleaseResult {
 /** A CLI repair that prompts in the browser instead of the terminal. */
 class DialogRun extends RepairRun {
   readonly prompt = Promise.withResolvers<RepairPrompt>();
+  /** Whether somebody else had made the change before. */
+  wasAlreadySo = false;
   readonly #answer = Promise.withResolvers<boolean>();
   #facts: RepairPrompt['facts'] = [];
   #output: string[] = [];
@@ -282,7 +291,8 @@ class DialogRun extends RepairRun {
     return isYes ? undefined : EXIT.declined;
   }
 
-  override report({ asked = [], kept }: ReleaseResult): Promise<void> {
+  override report({ result, asked = [], kept }: Report): Promise<void> {
+    this.wasAlreadySo = result === 'already';
     this.#kept = kept ?? asked;
     return Promise.resolve();
   }

@@ -35,6 +35,8 @@ export class Feed {
   readonly #listeners = new Set<Listener>();
   readonly #touched = new Set<string>();
   readonly #listed = Promise.withResolvers<undefined>();
+  /** When each detail page was last requested, by its key. */
+  readonly #viewedAt = new Map<string, number>();
   #podContext = EMPTY_POD_CONTEXT;
   #apiStatus: ApiStatus = { isConnected: true, since: null, why: '' };
   #updateNotBefore = 0;
@@ -146,7 +148,10 @@ export class Feed {
     this.#updatedAt = updated;
     if (began - this.#podContextReadAt < POD_CONTEXT_INTERVAL_MS) return;
     this.#podContextReadAt = began;
-    void readPodContext(this.#cluster.transport, snapshot).then(
+    for (const [key, at] of this.#viewedAt) {
+      if (began - at > POD_CONTEXT_INTERVAL_MS) this.#viewedAt.delete(key);
+    }
+    void readPodContext(this.#cluster.transport, snapshot, new Set(this.#viewedAt.keys())).then(
       (podContext) => (this.#podContext = podContext),
     );
   }
@@ -184,6 +189,12 @@ export class Feed {
       touched: [],
       ...changes,
     };
+  }
+
+  /** Notes that the page of a lock is open, so that the Pods of its holders are read. */
+  viewed(lock: SubjectId): void {
+    if (!this.#viewedAt.has(keyOf(lock))) this.#podContextReadAt = -Infinity;
+    this.#viewedAt.set(keyOf(lock), this.#cluster.clock.now());
   }
 
   podsOf(subject: SubjectId): ServicePods | undefined {

@@ -46,6 +46,7 @@ export function pageOf(
   return {
     subject: view ? subjectOf(view) : subject,
     view: withoutWaitingPods(view),
+    restarts: Object.fromEntries(restarts ?? []),
     spans: spansOf(changes, view),
     waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
     queue: queuePage(waiters, query),

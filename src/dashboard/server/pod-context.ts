@@ -42,14 +42,28 @@ export const EMPTY_POD_CONTEXT: PodContext = {
   pods: new Map(),
 };
 
-/** Finds out which holders and servers have exited, and who wrote unreadable lock entries. Never rejects. */
+/**
+ * Finds out which holders and servers have exited, and who wrote unreadable lock entries. Never rejects.
+ *
+ * @param viewed - the keys of the open pages. Their holders are checked even if nobody waits.
+ */
 export async function readPodContext(
   transport: Transport,
   snapshot: Snapshot,
+  viewed: ReadonlySet<string>,
 ): Promise<PodContext> {
+  const shown = snapshot.facts
+    .filter((one) => one.kind === 'lock')
+    .filter((lock) => viewed.has(keyOf(lock)))
+    .flatMap(({ namespace, holders }) =>
+      holders.flatMap((one) => snapshot.sessionOf(namespace, one) ?? []),
+    );
+  const sessions = [
+    ...new Set([...blockingSessions(snapshot).slice(0, MAX_PODS), ...shown.slice(0, MAX_PODS)]),
+  ];
   const [pods, restarts] = await Promise.all([
     servicePods(transport, snapshot),
-    readRestarts(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
+    readRestarts(transport, sessions),
   ]);
   const damaged = snapshot.facts
     .filter((one) => one.kind === 'lock')

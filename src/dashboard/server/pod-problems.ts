@@ -1,5 +1,6 @@
 import { confirmationKey } from '../../diagnosis/pod-locks/kinds.ts';
 import type { LocatedProblem } from '../../diagnosis/pod-locks/problems.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
@@ -34,7 +35,7 @@ function problemOf(
   snapshot: Snapshot,
 ): Problem {
   const { lock, problem } = found;
-  const { pod, cause, remedy, label, severity, isFixedByDeletion } = problem;
+  const { kind, pod, cause, remedy, label, severity, isFixedByDeletion } = problem;
   const key = confirmationKey(problem);
   const subject = subjectOf(found);
   const others = rest.map((one) => podText(one.problem.pod, subject.namespace));
@@ -54,6 +55,10 @@ function problemOf(
     remedy: remedy[0].text,
     ...(key !== undefined && { confirmationKey: key }),
     isPodProblem: true,
+    origin: {
+      kind,
+      attempt: lock?.record?.holders.find((entry) => podOfEntry(entry)?.uid === pod.uid)?.id,
+    },
     affected: affected.join(' '),
     ...(canDelete && { action: deleteLockingPod(pod, lock) }),
   };

@@ -71,6 +71,7 @@ function problemsOf(facts: Facts, diagnosis: Diagnosis, podContext: PodContext):
       ...toneAndRemedy(problem),
       sentence: sentenceOf(causeText(problem, snapshot.at)),
       since: problem.since ?? null,
+      origin: { kind: problem.kind, attempt: 'entry' in problem ? problem.entry.id : undefined },
       ...present(problem, facts, snapshot, podContext),
     },
   ];

@@ -1,5 +1,6 @@
 import { holderOf, runsClient } from '../../diagnosis/holder/holder.ts';
 import { processName } from '../../diagnosis/holder/name.ts';
+import { diagnoseLockServer } from '../../diagnosis/lock-servers.ts';
 import { candidatesOf } from '../../protocol/candidates.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import type { Entry } from '../../protocol/entry.ts';
@@ -17,9 +18,10 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import { scheduleState } from '../../admin/output/listing.ts';
 import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
-import { isGroup, isReserved } from '../../inspect/lock-kinds.ts';
+import { isGroup } from '../../inspect/lock-kinds.ts';
+import { observeSession } from '../../inspect/observe-lock.ts';
+import { lockState, scheduleState } from '../../inspect/shown-state.ts';
 import { counted } from '../../util/text.ts';
 import {
   keyOf,
@@ -34,10 +36,15 @@ import {
 } from '../shared/messages.ts';
 import { isTerraform, terraformRow } from './terraform.ts';
 
-/** How many waiters of each lock are searchable. */
-const MAX_SEARCHABLE_WAITERS = 50;
 /** Limits the size of a row, which every browser receives at each change of the lock. */
 const MAX_SEARCHABLE_PODS = 1_000;
+
+/** The page's words for the states that `ls` names after their stored form. */
+const WORDS: Readonly<Record<string, string>> = {
+  blank: 'revoked',
+  void: 'abandoned',
+  unreadable: 'blocked',
+};
 
 const TONES: Readonly<Record<string, Tone>> = {
   held: 'good',
@@ -48,7 +55,6 @@ const TONES: Readonly<Record<string, Tone>> = {
   serving: 'good',
   free: 'quiet',
   idle: 'quiet',
-  revoked: 'quiet',
   unreadable: 'bad',
   blocked: 'bad',
   'no leader': 'warn',
@@ -71,7 +77,7 @@ export function rowsOf(
   for (const facts of shownFacts(snapshot)) {
     if (isTerraform(facts)) rows.push(terraformRow(facts));
     else if (facts.kind !== 'lock') rows.push(rowOf(snapshot.view(facts), pods));
-    else if (shardOf(facts.name)) shards.push(facts);
+    else if (isShard(facts, snapshot)) shards.push(facts);
     else {
       const isCacheable = areAllLive(facts, snapshot) && !involvesPods(facts, snapshot);
       const row = (isCacheable && cache.get(facts)) || rowOf(snapshot.view(facts), pods);
@@ -91,9 +97,9 @@ function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot
     const session = snapshot.sessionOf(namespace, entry);
     // A session becomes a reservation without a change of the lock's Lease.
     if (session?.reserved) return false;
-    return session !== undefined && session.voided.size === 0 && snapshot.isLive(session);
+    return session?.voided.size === 0 && observeSession(snapshot, session).state === 'live';
   };
-  return holders.every(isLive) && queue.slice(0, MAX_SEARCHABLE_WAITERS).every(isLive);
+  return holders.every(isLive) && queue.every(isLive);
 }
 
 /** Whether Pods hold or await the lock by their label. If so, the row may change although the Lease does not. */
@@ -172,7 +178,8 @@ function cellsOf(view: View, expected: number | null): Cells {
 }
 
 function lockCells(view: LockView): Cells {
-  const { holders, queue, state, waiting = queue.length } = view;
+  const { holders, queue, waiting = queue.length } = view;
+  const state = lockState(view);
   const podLock = holders.length === 1 ? holders[0]?.podLock : null;
   const beyondQueue = view.pods?.beyondQueue ?? [];
   const live = queue.filter(({ sessionState }) => sessionState === 'live');
@@ -180,14 +187,14 @@ function lockCells(view: LockView): Cells {
     ({ since }) => parseTimestamp(since) ?? [],
   );
   return {
-    state: state === 'unreadable' ? 'blocked' : isReserved(view) ? 'reserved' : state,
+    state: WORDS[state] ?? state,
     who: holderSummary(view),
     until: podLock && !view.permits ? podHoldText(podLock) : undefined,
     since: holders.length === 1 ? parseTimestamp(holders[0]?.since) : null,
     waiting,
     waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
     searchTerms: [
-      searchTermsOf([...holders, ...queue.slice(0, MAX_SEARCHABLE_WAITERS)]),
+      searchTermsOf([...holders, ...queue]),
       ...beyondQueue.slice(0, MAX_SEARCHABLE_PODS).map(({ podLock }) => podLock.name),
     ].join(' '),
   };
@@ -224,7 +231,7 @@ function jobCells(view: ScheduleView): Cells {
   const state = scheduleState(view);
   const hasFailed = last !== null && last.outcome !== 'done';
   return {
-    state: state === 'idle' && hasFailed ? 'failed' : state,
+    state: state === 'idle' && hasFailed ? 'failed' : (WORDS[state] ?? state),
     who: (run ?? last)?.process ?? '',
     since: parseTimestamp(state === 'paused' ? pausedSince : (run ?? last)?.began),
     nextRun: view.paused ? undefined : (parseTimestamp(view.next) ?? undefined),
@@ -242,8 +249,9 @@ export function countLiveServers({ servers }: LockServerView): number {
 
 function serverCells(view: LockServerView, expected: number | null): Cells {
   const liveCount = countLiveServers(view);
+  const isAlone = diagnoseLockServer(view).some(({ kind }) => kind === 'single-server');
   return {
-    state: view.state === 'serving' && liveCount === 1 ? 'one server' : view.state,
+    state: view.state === 'serving' && isAlone ? 'one server' : view.state,
     who:
       expected === null
         ? counted(liveCount, 'server')
@@ -255,7 +263,8 @@ function serverCells(view: LockServerView, expected: number | null): Cells {
 function processCells({ state, process, pod, holds, waitsFor, started }: SessionView): Cells {
   const locks = holds.length === 0 ? 'holds nothing' : `holds ${counted(holds.length, 'lock')}`;
   return {
-    state: state === 'blank' ? 'revoked' : state,
+    state: WORDS[state] ?? state,
+    ...(state === 'blank' && { tone: 'quiet' }),
     who: waitsFor.length === 0 ? locks : `${locks}, waits for ${String(waitsFor.length)}`,
     since: parseTimestamp(started),
     searchTerms: [process, pod].join(' '),
@@ -269,7 +278,7 @@ function stateCells({ what, says, changed, queue }: StateView): Cells {
     who: what ?? '',
     since: parseTimestamp(changed),
     waiting: queue.length,
-    searchTerms: searchTermsOf(queue.slice(0, MAX_SEARCHABLE_WAITERS)),
+    searchTerms: searchTermsOf(queue),
   };
 }
 
@@ -277,6 +286,14 @@ function stateCells({ what, says, changed, queue }: StateView): Cells {
 function shardOf(name: string): { group: string; number: number } | undefined {
   const match = /^(.+)\.shard-(\d+)$/s.exec(name);
   return match ? { group: match[1] ?? '', number: Number(match[2]) } : undefined;
+}
+
+/** An ordinary lock may have such a name too, but no list of members. */
+function isShard({ namespace, name }: LockFacts, snapshot: Snapshot): boolean {
+  const shard = shardOf(name);
+  return (
+    shard !== undefined && snapshot.lockNamed(namespace, `${shard.group}.members`) !== undefined
+  );
 }
 
 /** Builds one row that summarizes all shards of a group. */
@@ -292,7 +309,11 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
     {
       state: views.every(({ state }) => state === 'held') ? 'held' : 'moving',
       who: `${counted(views.length, 'shard')}, ${processes}`,
-      searchTerms: [...owners, ...new Set(holders.map(({ session }) => session))].join(' '),
+      searchTerms: [
+        ...owners,
+        ...new Set(holders.map(({ session }) => session)),
+        ...views.map((view) => view.name),
+      ].join(' '),
     },
   );
 }
@@ -305,13 +326,15 @@ export function shardOwners(snapshot: Snapshot, { namespace, lease: group }: Sub
       if (!shard || facts.namespace !== namespace || leaseName(shard.group).lease !== group)
         return [];
       const view = snapshot.view(facts);
-      const { state } = view;
-      return [{ ...lockRow(subjectOf(view), view), name: String(shard.number), state }];
+      return [{ ...lockRow(subjectOf(view), view), name: String(shard.number) }];
     })
     .sort((a, b) => Number(a.name) - Number(b.name));
 }
 
 function searchTermsOf(entries: readonly EntryView[]): string {
-  const words = entries.flatMap((one) => [one.session, one.process, one.pod, one.attempt]);
+  const words = entries.flatMap((one) => {
+    const { owner, reason } = one.editedReservation ?? one.reservation ?? {};
+    return [one.session, one.process, one.pod, one.attempt, owner, reason];
+  });
   return [...new Set(words)].filter(Boolean).join(' ');
 }

@@ -22,7 +22,7 @@ export function servedNames(lease: string): { server: string; lock: string } | u
 }
 
 /**
- * Parses the URL path segments that identify an object: its kind, namespace and Lease name.
+ * Parses the URL path segments that identify an object: its kind, namespace and name.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -31,9 +31,8 @@ export function parseSubject([word, namespace = '', lease = '']: readonly string
   checkNamespace(namespace);
   const served = kind === 'served' ? servedNames(lease) : undefined;
   if (served) return servedSubject(namespace, served.server, served.lock);
-  // The name becomes part of an API server path, so accept only valid Lease names. A name is valid if `leaseName()`
-  // returns it unchanged.
-  if (kind && kind !== 'served' && leaseName(lease).lease === lease)
-    return { kind, namespace, name: lease, lease };
-  throw invalid('the URL must contain a valid kind and Lease name');
+  if (!kind || kind === 'served') throw invalid('the URL must contain a valid kind and name');
+  // People also type the name that applications use. `leaseName()` makes any name safe for a path of the API server.
+  const name = unlessThrown(() => decodeURIComponent(lease)) ?? lease;
+  return { kind, namespace, name, lease: leaseName(name).lease };
 }

@@ -37,6 +37,8 @@ export class History {
   readonly #changes = new Map<string, Change[]>();
   /** For each session whose Pod was deleted from this dashboard, the time of the deletion. */
   readonly #deleted = new Map<string, number>();
+  /** The attempts whose lock was taken from this dashboard. A Lease does not show that. */
+  readonly #taken = new Set<string>();
 
   add(change: Change): void {
     const { type } = change;
@@ -63,15 +65,20 @@ export class History {
 
   of(subject: Pick<Change, 'namespace' | 'lease'>): readonly Change[] {
     const changes = this.#changes.get(keyOf(subject)) ?? [];
-    if (this.#deleted.size === 0) return changes;
     return changes.map((change) => {
-      const { namespace, session, time, type } = change;
+      const { namespace, attempt, session, time, type } = change;
+      if (END_TYPES.has(type) && this.#taken.has(`${namespace}/${attempt ?? ''}`))
+        return { ...change, type: 'lost', reason: 'taken by force' };
       const at = this.#deleted.get(`${namespace}/${session ?? ''}`) ?? Infinity;
       const isAfter = END_TYPES.has(type) && Date.parse(time) >= at;
       return isAfter
         ? { ...change, type: 'released', reason: 'its Pod was deleted from this dashboard' }
         : change;
     });
+  }
+
+  takenByForce({ namespace, attempt }: Action): void {
+    if (attempt !== undefined) this.#taken.add(`${namespace}/${attempt}`);
   }
 
   /**
@@ -107,8 +114,9 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
     const { type, attempt, process, from, time, waitedSeconds } = change;
     const who = whoOf(change);
     // A new leader has taken over, which ends the previous leader's span.
-    if (type === 'leading' && from !== null && from !== process) {
-      endSpan(spans, change, from, `followed by ${process ?? 'another leader'}`);
+    if (type === 'leading' && from !== null) {
+      const successor = `followed by ${process ?? 'another leader'}`;
+      endSpan(spans, change, from, from === process ? 'elected again' : successor);
     }
     if (START_TYPES.has(type)) {
       spans.push({ ...ONGOING, attempt, who, since: parseTimestamp(time), waitedSeconds });

@@ -1,7 +1,9 @@
 import { Confirmation } from '../../diagnosis/pod-locks/confirmation.ts';
+import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Problem } from '../shared/messages.ts';
+import { hasEnded } from './resolution.ts';
 import { rowsOf } from './rows.ts';
 import type { PodContext } from './pod-context.ts';
 import { findProblems } from './problems.ts';
@@ -18,6 +20,8 @@ export class ViewModel {
   readonly #rows = new Map<string, Row>();
   readonly #rowCache = new WeakMap<Facts, Row>();
   readonly #confirmation = new Confirmation();
+  /** The problems that have recently left the list, oldest first. */
+  readonly #unlisted = new Map<string, { readonly problem: Problem; readonly since: number }>();
   #problems: readonly Problem[] = [];
 
   get rows(): Row[] {
@@ -53,17 +57,19 @@ export class ViewModel {
   /** Updates the problems, which is slower than updating the rows. Returns undefined if they have not changed. */
   updateProblems(snapshot: Snapshot, podContext: PodContext): readonly Problem[] | undefined {
     const { at } = snapshot;
-    const found = this.#confirmation.filter(
-      findProblems(snapshot, podContext),
-      at,
-      (one) => one.confirmationKey,
-    );
-    const ids = new Set(found.map(({ id }) => id));
-    const resolved = this.#problems
-      .filter(({ id }) => !ids.has(id))
-      .map((problem) => this.#markResolved(problem, problem.tone === 'good' ? problem.since : at))
-      .filter(({ since }) => at - (since ?? 0) <= SHOW_RESOLVED_MS)
-      .sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
+    const all = findProblems(snapshot, podContext);
+    const found = this.#confirmation.filter(all, at, (one) => one.confirmationKey);
+    for (const problem of this.#problems) {
+      if (problem.tone !== 'good') this.#unlisted.set(problem.id, { problem, since: at });
+    }
+    for (const { id } of all) this.#unlisted.delete(id);
+    for (const [id, { since }] of this.#unlisted) {
+      if (at - since > SHOW_RESOLVED_MS) this.#unlisted.delete(id);
+    }
+    const diagnosis = new Diagnosis(snapshot, podContext.restarts);
+    const resolved = [...this.#unlisted.values()]
+      .filter(({ problem }) => hasEnded(problem, diagnosis))
+      .map(({ problem, since }) => this.#markResolved(problem, since));
     const problems = [...found, ...resolved];
     if (JSON.stringify(problems) === JSON.stringify(this.#problems)) return undefined;
     this.#problems = problems;
@@ -74,7 +80,7 @@ export class ViewModel {
    * Marks a problem as resolved, and adds the lock's current holder to its text. The text is rebuilt on every update,
    * because the holder may change again.
    */
-  #markResolved(problem: Problem, at: number | null): Problem {
+  #markResolved(problem: Problem, at: number): Problem {
     const { action: _, command: _command, isPodProblem: _isPod, ...rest } = problem;
     const row = this.#rows.get(keyOf(problem));
     const sentence =

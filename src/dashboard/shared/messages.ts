@@ -1,6 +1,7 @@
 import type { Advice } from '../../admin/output/advice.ts';
 import { holderOf, type HolderFields } from '../../diagnosis/holder/holder.ts';
 import { holderName } from '../../diagnosis/holder/name.ts';
+import type { Restart } from '../../diagnosis/holder/restart.ts';
 import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
@@ -86,9 +87,18 @@ export interface Problem extends Subject {
   /** Set if the problem is shown only once it has lasted for some seconds with the same key. */
   readonly confirmationKey?: string;
   readonly affected: string;
+  /** Tells the server whether a problem that has left the list has also ended. */
+  readonly origin?: ProblemOrigin;
   readonly action?: CheckedAction;
   /** Set if the remedy is just one command. */
   readonly command?: string;
+}
+
+export interface ProblemOrigin {
+  /** The kind of the diagnosis. */
+  readonly kind: string;
+  /** The holder or waiter that has the problem. */
+  readonly attempt?: string | undefined;
 }
 
 export type Repair =
@@ -221,6 +231,8 @@ export interface Page {
   readonly pods?: ServicePods | undefined;
   /** The result of querying the lock server. Set only for a lock on a lock server. */
   readonly served?: ServedLockStatus;
+  /** The holders whose container has restarted, by session. */
+  readonly restarts: Readonly<Record<string, Restart>>;
   readonly spans: readonly Span[];
   readonly waits: readonly Wait[];
   /** For a lock, the requested page of its waiters. `view.pods.beyondQueue` is sent empty, because it may be long. */

@@ -1,6 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { processName } from '../../diagnosis/holder/name.ts';
+import type { Restart } from '../../diagnosis/holder/restart.ts';
+import { stateInView, type HolderState } from '../../diagnosis/holder/state.ts';
 import type { Tone } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { EntryView } from '../../inspect/views.ts';
@@ -47,18 +49,29 @@ export function Timestamp({
   );
 }
 
+const HOLDER_TONES: Readonly<Partial<Record<HolderState, Tone>>> = { live: 'good', silent: 'warn' };
+
+/** Shows whether a holder, waiter or candidate is alive. */
+export function Liveness({ state }: { state: HolderState }) {
+  return <State tone={HOLDER_TONES[state] ?? 'bad'}>{state === 'live' ? 'alive' : state}</State>;
+}
+
 /** Links to the process that holds or waits by this entry, and shows whether the process is alive. */
-export function Process({ entry, namespace }: { entry: EntryView; namespace: string }) {
-  const { session, sessionState, silentSeconds } = entry;
-  const isSilent = sessionState === 'live' && silentSeconds !== null;
+export function Process({
+  entry,
+  namespace,
+  restart,
+}: {
+  entry: EntryView;
+  namespace: string;
+  restart?: Restart | undefined;
+}) {
   return (
     <>
-      <a href={hashOf({ kind: 'process', namespace, lease: session })}>
+      <a href={hashOf({ kind: 'process', namespace, lease: entry.session })}>
         {printable(processName(entry))}
       </a>{' '}
-      <State tone={sessionState !== 'live' ? 'bad' : isSilent ? 'warn' : 'good'}>
-        {sessionState !== 'live' ? sessionState : isSilent ? 'silent' : 'alive'}
-      </State>
+      <Liveness state={stateInView(entry, restart)} />
     </>
   );
 }

@@ -19,8 +19,8 @@ import {
 import { listed, printable } from '../../cli-runtime/output/text.ts';
 import { usePolling } from './hooks.ts';
 import { Age, Command, Facts, Timestamp, State } from './components.tsx';
-import { request, requestForSubject } from './requests.ts';
-import { isLive, now, target } from './store.ts';
+import { request, requestForSubject, RESTARTED } from './requests.ts';
+import { isLive, isRejected, now, target } from './store.ts';
 import { withClockTimes } from './times.ts';
 
 /** The action whose dialog is open, if any. */
@@ -93,6 +93,7 @@ function RepairDialog({ first }: { first: Action }) {
   }, [action]);
 
   const id = question?.id;
+  const isConfirmed = isBusy && id !== undefined;
   const isRisky = question?.risk?.tone === 'bad';
   const label = action.choices ? 'Delete this Pod' : action.label;
   return (
@@ -107,7 +108,7 @@ function RepairDialog({ first }: { first: Action }) {
         id="asked"
         onSubmit={(event) => {
           event.preventDefault();
-          if (isBusy || outcome) return;
+          if (isBusy || outcome || !isLive.value) return;
           if (needsInput) look(values);
           else if (id !== undefined) confirm(id, values);
         }}
@@ -151,11 +152,18 @@ function RepairDialog({ first }: { first: Action }) {
             : action.repair === 'ask'
               ? 'Release requested. Waiting for the holder …'
               : 'Waiting for the result …'}
+          {isConfirmed && ' The action goes on if you close this dialog.'}
+        </p>
+      )}
+      {!isLive.value && !isConfirmed && !outcome && (
+        <p role="alert">
+          <State tone="warn">This page is out of date, so you cannot confirm.</State>{' '}
+          {isRejected.value && RESTARTED}
         </p>
       )}
       <footer>
         <button type="button" onClick={() => box.current?.close()}>
-          {outcome ? 'Close' : 'Cancel'}
+          {outcome || isConfirmed ? 'Close' : 'Cancel'}
         </button>
         {question?.first && !outcome && <ActionButton action={question.first} isMain />}
         {!outcome && (needsInput || id !== undefined) && (
@@ -163,7 +171,7 @@ function RepairDialog({ first }: { first: Action }) {
             type="submit"
             form="asked"
             class={question?.first ? '' : isRisky ? 'main risky' : 'main'}
-            disabled={isBusy}
+            disabled={isBusy || !isLive.value}
           >
             {needsInput ? 'Continue' : label}
           </button>
@@ -278,6 +286,8 @@ function renderFact(name: string, text: string): ComponentChildren {
 
 function Preview({ question, command }: { question: RepairPrompt; command: string }) {
   const { id, facts, said, risk } = question;
+  // Long facts must not push a warning out of a small window.
+  const isWarning = risk !== undefined && risk.tone !== 'good';
   return (
     <>
       {risk && (
@@ -285,8 +295,9 @@ function Preview({ question, command }: { question: RepairPrompt; command: strin
           <State tone={risk.tone}>{risk.text}</State>
         </p>
       )}
+      {isWarning && <Paragraphs texts={said} />}
       <Facts facts={facts.map(([name, text]) => [name, renderFact(name, text)])} />
-      <Paragraphs texts={said} />
+      {!isWarning && <Paragraphs texts={said} />}
       {id !== undefined && (
         <details class="same">
           <summary>Equivalent command</summary>

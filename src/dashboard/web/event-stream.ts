@@ -5,13 +5,13 @@ const NAME = 'news';
 
 /**
  * A message between browser windows. `data` relays a message from the server. `joined` means that a new window needs
- * the full state. `failed` means that the event stream has broken.
+ * the full state. `failed` means that the event stream has broken, and `rejected` that the server has refused it.
  */
-type Broadcast = { readonly data: string } | 'joined' | 'failed';
+type Broadcast = { readonly data: string } | 'joined' | 'failed' | 'rejected';
 
 interface Listener {
   received(message: Message): void;
-  failed(): void;
+  failed(isRejected: boolean): void;
 }
 
 /**
@@ -24,8 +24,8 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
   let source: EventSource | undefined;
   let isSynced = false;
   const deliver = (broadcast: Exclude<Broadcast, 'joined'>): void => {
-    if (broadcast === 'failed') {
-      listener.failed();
+    if (typeof broadcast === 'string') {
+      listener.failed(broadcast === 'rejected');
       return;
     }
     const message = JSON.parse(broadcast.data) as Message;
@@ -42,7 +42,9 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
     source?.close();
     source = new EventSource('/news');
     source.onmessage = ({ data }: MessageEvent<string>) => publish({ data });
-    source.onerror = () => publish('failed');
+    // The browser retries after a network error, but not after an error response.
+    source.onerror = () =>
+      publish(source?.readyState === EventSource.CLOSED ? 'rejected' : 'failed');
   };
   const lead = async (): Promise<void> => {
     if (signal.aborted) return;

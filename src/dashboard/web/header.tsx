@@ -1,10 +1,13 @@
 import { computed } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../cli-runtime/output/text.ts';
+import { focusFirstRow, openFirstRow } from './list.tsx';
+import { NOT_RESPONDING, RESTARTED } from './requests.ts';
 import {
   clock,
   connection,
   apiStatus,
+  isRejected,
   query,
   route,
   rows,
@@ -55,10 +58,15 @@ export function Header() {
           query.value = currentTarget.value;
           if (route.value) location.hash = '#/';
         }}
-        onKeyDown={({ key, currentTarget }) => {
-          if (key !== 'Escape') return;
-          query.value = '';
-          currentTarget.blur();
+        onKeyDown={(event) => {
+          if (event.isComposing) return;
+          if (event.key === 'Enter') openFirstRow();
+          else if (event.key === 'ArrowDown') focusFirstRow();
+          else if (event.key === 'Escape') {
+            query.value = '';
+            event.currentTarget.blur();
+          } else return;
+          event.preventDefault();
         }}
       />
       <Connection />
@@ -102,11 +110,7 @@ function Connection() {
     blind: apiStatus.value.needsLogin
       ? ['warn', 'Log in again', `${reason} ${AFTER_LOGIN}`]
       : ['warn', `Unknown since ${time}`, reason],
-    lost: [
-      'warn',
-      `Unknown since ${time}`,
-      'The dashboard process is not responding. If it has exited, start it again.',
-    ],
+    lost: ['warn', `Unknown since ${time}`, isRejected.value ? RESTARTED : NOT_RESPONDING],
   }[state] as [string, string, string];
   return (
     <>

@@ -12,13 +12,14 @@ import {
   refreshInPlace,
   visibleRange,
   withRows,
-  wordsIn,
+  lockNamesIn,
   type Rows,
 } from './shown-rows.ts';
 import {
   isInSelectedNamespace,
   now,
   query,
+  route,
   rows,
   config,
   problemByKey,
@@ -29,6 +30,8 @@ import { clockText, numberText, spanText } from './times.ts';
 const SEARCH_SERVERS_EVERY_MS = 2_000;
 const DEBOUNCE_MS = 250;
 const MAX_NAMES = 10;
+/** The titles are row 1. */
+const FIRST_ROW_INDEX = 2;
 const NO_RESULTS: ServerSearchResult = { rows: [], problems: [] };
 
 /** Search results from the lock servers. */
@@ -44,7 +47,7 @@ const all = computed((): Rows => {
 function useServerSearch(): void {
   const wanted = hasServers.value ? query.value.trim() : '';
   const find = (): Promise<ServerSearchResult> => {
-    const names = new Set([wanted, ...wordsIn(wanted)].filter(Boolean));
+    const names = new Set([wanted, ...lockNamesIn(wanted)].filter(Boolean));
     return request<ServerSearchResult>(['found', ...[...names].slice(0, MAX_NAMES)]);
   };
   const found = usePolling(wanted, find, SEARCH_SERVERS_EVERY_MS, DEBOUNCE_MS) ?? NO_RESULTS;
@@ -72,6 +75,18 @@ const found = computed(() => {
       : kind === selectedKind.value;
   return matching.value.filter(isWanted);
 });
+
+const isFocusRequested = signal(false);
+
+export function focusFirstRow(): void {
+  if (route.value) location.hash = '#/';
+  isFocusRequested.value = true;
+}
+
+export function openFirstRow(): void {
+  const [first] = found.value;
+  if (first && isSearch.value) location.hash = hashOf(first);
+}
 
 /** The media query for the narrow layout. This query and the row heights below must match page.css. */
 const NARROW = matchMedia('(max-width: 700px)');
@@ -150,6 +165,14 @@ function Table({ isNear }: { isNear: boolean }) {
   const order = isFrozen ? last : found.value;
   frozen.current = { choice, rows: order };
   useScrollAnchor(isNear && order.length > 0, () => list.current);
+  const wantsFocus = isFocusRequested.value;
+  useEffect(() => {
+    if (!wantsFocus) return;
+    const rowGroup = order.length === 0 ? null : list.current;
+    // The first row is rendered only once it is near the window.
+    if (!rowGroup || focusRow(rowGroup, FIRST_ROW_INDEX)) isFocusRequested.value = false;
+    else scrollBy(0, rowGroup.getBoundingClientRect().top - innerHeight / 2);
+  });
   const height = heightOf();
   const above = -(list.current?.getBoundingClientRect().top ?? 0);
   const { from, to } = visibleRange(order.length, height, above, innerHeight);
@@ -226,11 +249,20 @@ function moveFocus(event: KeyboardEvent): void {
   const row = (event.target as HTMLElement).closest<HTMLElement>('[aria-rowindex]');
   if (step === undefined || !row) return;
   const next = Number(row.ariaRowIndex) + step;
-  const link = row.parentElement?.querySelector<HTMLElement>(`[aria-rowindex="${String(next)}"] a`);
-  if (!link) return;
   event.preventDefault();
-  link.focus({ preventScroll: true });
-  link.scrollIntoView({ block: 'nearest' });
+  if (next < FIRST_ROW_INDEX) document.querySelector<HTMLElement>('header input')?.focus();
+  else if (row.parentElement) focusRow(row.parentElement, next);
+}
+
+/** Returns false if that row is not rendered. */
+function focusRow(rowGroup: HTMLElement, index: number): boolean {
+  const row = rowGroup.querySelector(`[aria-rowindex="${String(index)}"]`);
+  if (!row) return false;
+  row.querySelector('a')?.focus({ preventScroll: true });
+  row.scrollIntoView({ block: 'nearest' });
+  const headerBottom = document.querySelector('header')?.getBoundingClientRect().bottom ?? 0;
+  scrollBy(0, Math.min(0, row.getBoundingClientRect().top - headerBottom));
+  return true;
 }
 
 function NextRun({ at }: { at: number }) {
@@ -243,7 +275,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
   const { name, kind, namespace, who, until, since, waiting, nextRun, command } = row;
   const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
-    <div role="row" aria-rowindex={index + 2} style={{ top: `${String(top)}px` }}>
+    <div role="row" aria-rowindex={index + FIRST_ROW_INDEX} style={{ top: `${String(top)}px` }}>
       <span role="cell" class="is">
         <State tone={tone}>{state}</State>
       </span>
@@ -266,7 +298,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
       </span>
       <span role="cell" class="waiting">
         {waiting > 0 && `${numberText(waiting)} waiting`}
-        {nextRun !== undefined && <NextRun at={nextRun} />}
+        {nextRun !== undefined && state !== 'late' && <NextRun at={nextRun} />}
       </span>
     </div>
   );

@@ -3,21 +3,36 @@ import { useMemo } from 'preact/hooks';
 import { holderOf, runsClient, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
 import { processName } from '../../diagnosis/holder/name.ts';
 import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import type { Restart } from '../../diagnosis/holder/restart.ts';
+import { stateInView } from '../../diagnosis/holder/state.ts';
 import { editText } from '../../protocol/edited-reservation.ts';
-import { parseTimestamp, type QueuePage } from '../shared/messages.ts';
+import { parseTimestamp, type Page } from '../shared/messages.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { counted, durationText } from '../../cli-runtime/output/text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
-import { Command, Facts, Timestamp, nodeOf, Process, Section, State } from './components.tsx';
+import {
+  Command,
+  Facts,
+  Liveness,
+  Timestamp,
+  nodeOf,
+  Process,
+  Section,
+  State,
+} from './components.tsx';
 import { QueueSection } from './queue-section.tsx';
 import { now } from './store.ts';
 import { spanText } from './times.ts';
 
 const MAX_HOLDERS = 20;
 
-export function LockSection({ view, queue }: { view: LockView; queue: QueuePage }) {
+export function LockSection({
+  view,
+  queue,
+  restarts,
+}: { view: LockView } & Pick<Page, 'queue' | 'restarts'>) {
   const { holders, permits, probableHolders } = view;
   // A lock server truncates the list of holders, so use the total that it reports.
   const { holding = holders.length } = view;
@@ -31,7 +46,12 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
           </p>
         )}
         {holders.slice(0, MAX_HOLDERS).map((holder) => (
-          <Holder key={holder.attempt} view={holder} lock={view} />
+          <Holder
+            key={holder.attempt}
+            view={holder}
+            lock={view}
+            restart={restarts[holder.session]}
+          />
         ))}
         {holding > MAX_HOLDERS && <p>And {holding - MAX_HOLDERS} more.</p>}
         {probableHolders.map((holder) => (
@@ -40,11 +60,7 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
             facts={[
               ['probable holder', processName(holder)],
               ['node', nodeOf(holder.pod)],
-              [
-                'process',
-                runsClient(holderOf(holder)) &&
-                  (holder.sessionState === 'live' ? 'alive and renewing' : holder.sessionState),
-              ],
+              ['process', runsClient(holderOf(holder)) && <Liveness state={stateInView(holder)} />],
             ]}
           />
         ))}
@@ -55,12 +71,18 @@ export function LockSection({ view, queue }: { view: LockView; queue: QueuePage 
   );
 }
 
-function Holder({ view, lock }: { view: HolderView; lock: LockView }): JSX.Element {
+interface HolderProps {
+  readonly view: HolderView;
+  readonly lock: LockView;
+  readonly restart: Restart | undefined;
+}
+
+function Holder({ view, lock, restart }: HolderProps): JSX.Element {
   const { namespace } = lock;
   const holder = holderOf(view);
   switch (holder.kind) {
     case 'process':
-      return <ProcessHolder holder={view} lock={lock} />;
+      return <ProcessHolder view={view} lock={lock} restart={restart} />;
     case 'pod':
       return <PodHolder holder={view} pod={holder.pod} lockNamespace={namespace} />;
     case 'reservation':
@@ -68,23 +90,27 @@ function Holder({ view, lock }: { view: HolderView; lock: LockView }): JSX.Eleme
   }
 }
 
-function ProcessHolder({ holder, lock }: { holder: HolderView; lock: LockView }) {
+function ProcessHolder({ view: holder, lock, restart }: HolderProps) {
   const { pod, fencingToken, since, releaseRequested, permits, mode, ttlSeconds } = holder;
   const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'a few seconds';
   const reader = mode === 'shared' ? 'reader' : null;
   return (
     <Facts
       facts={[
-        [pod === null ? 'process' : 'Pod', <Process entry={holder} namespace={lock.namespace} />],
+        [
+          pod === null ? 'process' : 'Pod',
+          <Process entry={holder} namespace={lock.namespace} restart={restart} />,
+        ],
         ['node', nodeOf(pod)],
         ['log', pod && <Command text={cmd`kubectl logs ${pod} -n ${lock.namespace}`} />],
         ['since', <Timestamp at={parseTimestamp(since)} />],
         [
           'until',
-          holder.sessionState === 'live'
+          stateInView(holder, restart) === 'live'
             ? `it is released, or ${ttl} after its process has died`
             : 'a waiter takes it over',
         ],
+        ['lockDelay', holder.lockDelaySeconds > 0 && durationText(holder.lockDelaySeconds)],
         ['fence', fencingToken],
         [
           permits === null ? 'holds as' : 'holds',

@@ -9,8 +9,8 @@ export function hashOf(subject: SubjectId): string {
 export function routeOf(hash: string): SubjectId | undefined {
   const [, word, namespace, ...names] = hash.split('/');
   const kind = kindNamed(word);
-  // A lock on a lock server takes two path segments: server and lock.
-  const lease = names.slice(0, kind === 'served' ? 2 : 1).join('/');
+  // A lock on a lock server takes two path segments, and a name that somebody has typed may take more.
+  const lease = names.filter(Boolean).join('/');
   if (!kind || !namespace || !lease) return undefined;
   return { kind, namespace, lease };
 }

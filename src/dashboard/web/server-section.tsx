@@ -1,9 +1,10 @@
+import { stateInView } from '../../diagnosis/holder/state.ts';
 import { processName } from '../../diagnosis/holder/name.ts';
 import type { ServerLockList, ServicePods } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { LockServerView } from '../../inspect/views.ts';
 import { usePolling } from './hooks.ts';
-import { Age, Facts, Timestamp, nodeOf, Section, State, Table } from './components.tsx';
+import { Age, Facts, Timestamp, nodeOf, Liveness, Section, State, Table } from './components.tsx';
 import { requestForSubject } from './requests.ts';
 import { hashOf } from './route.ts';
 import { numberText } from './times.ts';
@@ -45,9 +46,7 @@ export function ServerSection({
             key: server.session,
             cells: [
               printable(processName(server)),
-              <State tone={server.sessionState === 'live' ? 'good' : 'bad'}>
-                {server.sessionState}
-              </State>,
+              <Liveness state={stateInView(server)} />,
               server.parts,
               nodeOf(server.pod),
               server.address,

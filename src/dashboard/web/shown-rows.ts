@@ -1,3 +1,4 @@
+import { unlessThrown } from '../../util/errors.ts';
 import { keyOf, type Kind, type LeaseUpdate, type Row } from '../shared/messages.ts';
 
 /** Rows by key, sorted by name so that a state change does not move a row. */
@@ -90,32 +91,50 @@ export function visibleRange(
   return { from, to: Math.max(from, Math.min(count, last)) };
 }
 
-/**
- * The minimum length of a lock name that is matched inside a pasted log line. Shorter names would occur in too many
- * lines by chance.
- */
+/** A shorter name would occur in too many lines by chance, so it must be quoted or follow the word `lock`. */
 const MIN_NAME_LENGTH_IN_LINE = 3;
+
+/** The type before a name, as in `pod/web-0` or `lock:invoices`. */
+const TYPE = /^(?:pods?|po|leases?(?:\.coordination\.k8s\.io)?|lock|election|job|session)[/:]/;
+const ENDS_IN_NAME = /[\p{L}\p{N}._-]$/u;
+const CONTINUES_NAME = /^(?:[\p{L}\p{N}_-]|[./:#@][\p{L}\p{N}])/u;
 
 /**
  * Returns a filter that matches any substring of a lock, Lease, process, Pod, session or attempt name. A pasted log
- * line matches the locks that it mentions.
+ * line matches the locks that it mentions, and a row of `kubectl get pods` those of its Pod.
  */
 export function matcherOf(query: string): (row: Row) => boolean {
-  const wanted = query.trim().toLowerCase();
-  if (wanted === '') return () => true;
-  const inLine = new Set(wordsIn(wanted));
-  const isLine = inLine.size > 1;
+  const line = query.trim().toLowerCase();
+  if (line === '') return () => true;
+  const wanted = line.replace(TYPE, '');
+  const columns = line.split(/\s+/).map((word) => word.replace(TYPE, ''));
+  // The Pod's name precedes the column READY, also with `--all-namespaces`.
+  const pod = columns[columns.findIndex((word) => /^\d+\/\d+$/.test(word)) - 1];
   return (row) => {
-    if (textOf(row).includes(wanted)) return true;
-    if (!isLine) return false;
-    const names = [row.name, row.lease].map((name) => name.toLowerCase());
-    return names.some((name) => name.length >= MIN_NAME_LENGTH_IN_LINE && inLine.has(name));
+    const text = textOf(row);
+    if (text.includes(line) || text.includes(wanted)) return true;
+    if (pod !== undefined && text.split(/[\s,/]/).includes(pod)) return true;
+    return [row.name, row.lease].some((name) => mentions(line, name.toLowerCase()));
   };
 }
 
-/** Splits a line into words that could be names. Strips trailing punctuation, which is never part of a name. */
-export function wordsIn(line: string): string[] {
-  return line.split(/[^\p{L}\p{N}._/:@-]+/u).map((word) => word.replace(/[.:/]+$/, ''));
+function mentions(line: string, name: string): boolean {
+  if (line.includes(JSON.stringify(name))) return true;
+  for (let at = line.indexOf(name); at !== -1 && name !== ''; at = line.indexOf(name, at + 1)) {
+    const [before, after] = [line.slice(0, at), line.slice(at + name.length)];
+    const isMarked = name.length >= MIN_NAME_LENGTH_IN_LINE || /\block[ =]$/.test(before);
+    if (isMarked && !ENDS_IN_NAME.test(before) && !CONTINUES_NAME.test(after)) return true;
+  }
+  return false;
+}
+
+/** Returns the parts of a line that could be names of locks, the most likely first. */
+export function lockNamesIn(line: string): string[] {
+  const [, quoted] = /"lock":\s*("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
+  const logged = quoted && unlessThrown(() => JSON.parse(quoted) as string);
+  // Trailing punctuation is never part of a name.
+  const words = line.split(/[^\p{L}\p{N}._/:@#-]+/u).map((word) => word.replace(/[.:/]+$/, ''));
+  return [...(logged ? [logged] : []), line.replace(TYPE, ''), ...words];
 }
 
 const texts = new WeakMap<Row, string>();
@@ -124,7 +143,9 @@ function textOf(row: Row): string {
   let text = texts.get(row);
   if (text === undefined) {
     const { name, lease, namespace, who, searchTerms } = row;
-    text = [name, lease, namespace, who, searchTerms].join('\n').toLowerCase();
+    text = [`${namespace}/${name}`, `${namespace}/${lease}`, who, searchTerms]
+      .join('\n')
+      .toLowerCase();
     texts.set(row, text);
   }
   return text;

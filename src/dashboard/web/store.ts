@@ -56,6 +56,8 @@ export function isInSelectedNamespace({ namespace }: { readonly namespace: strin
 
 const lastMessageAt = signal<number | undefined>(undefined);
 const isOpen = signal(false);
+/** Whether the server has refused this browser's cookie. */
+export const isRejected = signal(false);
 /** The API server's clock minus the browser's clock, in milliseconds. */
 let offset = 0;
 
@@ -100,6 +102,7 @@ export const target = computed((): { readonly context: string; readonly user: st
 
 function onMessage(message: Message): void {
   isOpen.value = true;
+  isRejected.value = false;
   if (message.setting) {
     setInvocation(message.setting.invocation);
     config.value = message.setting;
@@ -107,6 +110,11 @@ function onMessage(message: Message): void {
   if (message.panel) panel.value = message.panel;
   if (message.problems) problems.value = message.problems;
   if (message.update) onUpdate(message.update);
+}
+
+function onFailure(wasRejected: boolean): void {
+  isOpen.value = false;
+  isRejected.value = wasRejected;
 }
 
 function onUpdate(leaseUpdate: LeaseUpdate): void {
@@ -144,7 +152,7 @@ export function listen(): void {
     if (subscription) return;
     subscription = new AbortController();
     isOpen.value = true;
-    subscribe({ received: onMessage, failed: () => (isOpen.value = false) }, subscription.signal);
+    subscribe({ received: onMessage, failed: onFailure }, subscription.signal);
   };
   document.addEventListener('visibilitychange', update);
   addEventListener('hashchange', () => {

@@ -5,6 +5,7 @@ import {
   keyOf,
   parseTimestamp,
   nameInLock,
+  sentenceOf,
   type CheckedAction,
   type UnreadableEntry,
   type Page,
@@ -13,13 +14,15 @@ import {
   type SubjectDetails,
   type Problem,
 } from '../shared/messages.ts';
+import { textOf } from '../../util/errors.ts';
 import { listed, printable } from '../../cli-runtime/output/text.ts';
 import type { DeadlockView, EventView, HolderView } from '../../inspect/views.ts';
 import { ActionButton } from './dialog.tsx';
-import { usePolling } from './hooks.ts';
 import { Command, Facts, Timestamp, Section, State } from './components.tsx';
 import { requestForSubject } from './requests.ts';
+import { hashOf } from './route.ts';
 import {
+  isLive,
   subjectDetails,
   now,
   queueQuery,
@@ -33,30 +36,30 @@ import { Timeline } from './timeline.tsx';
 import { clockText } from './times.ts';
 import { ViewOf } from './views.tsx';
 
-const SERVER_POLL_INTERVAL_MS = 2_000;
+const PAGE_POLL_INTERVAL_MS = 2_000;
+/** The details cost requests to the API server. */
+const DETAILS_POLL_INTERVAL_MS = 10_000;
 const MAX_NAMES = 5;
 
 export function SubjectPage({ shown }: { shown: SubjectId }) {
-  const [read, setPage] = useState<Page>();
+  const [page, setPage] = useState<Page>();
   const { from, search } = queueQuery.value;
   const queueKey = `${String(from)} ${search}`;
   // The leading space keeps a search for `..` from being a relative path.
   const readPage = (): Promise<Page> =>
     requestForSubject<Page>('pages', shown, String(from), ` ${search}`);
   const [reported, ...further] = problems.value.filter((one) => keyOf(one) === keyOf(shown));
-  // Also reload when the problem's description changes: a holder can exit without any change to the lock's Lease.
-  useRequest(
+  // A holder falls silent, and times advance, without any change of the Lease.
+  const error = useRequest(
     readPage,
     setPage,
     `${String(revision.value)} ${queueKey} ${reported?.sentence ?? ''}`,
+    PAGE_POLL_INTERVAL_MS,
   );
-  // Lock servers do not push changes, so poll them.
-  const served = usePolling(
-    shown.kind === 'served' ? `${keyOf(shown)} ${queueKey}` : '',
-    readPage,
-    SERVER_POLL_INTERVAL_MS,
-  );
-  const page = served ?? read;
+  useEffect(() => {
+    // The address may have the name that applications use, but rows and problems have that of the Lease.
+    if (page && keyOf(page.subject) !== keyOf(shown)) location.replace(hashOf(page.subject));
+  }, [page]);
   const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
   const unreadable = page?.view?.kind === 'Lock' ? page.view.unreadableHolders : [];
   const readDetails = (): Promise<SubjectDetails> =>
@@ -64,7 +67,8 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   useRequest(
     readDetails,
     (next) => (subjectDetails.value = next),
-    [...holders, ...unreadable].join(),
+    [...holders, ...unreadable, rows.value.get(keyOf(shown))?.state].join(),
+    DETAILS_POLL_INTERVAL_MS,
   );
   useEffect(() => () => (subjectDetails.value = undefined), []);
   const row = rows.value.get(keyOf(shown));
@@ -80,7 +84,15 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
       shownName.value = undefined;
     };
   }, [isRead, name]);
-  if (!page) return <p class="calm">Reading …</p>;
+  if (!page) {
+    if (error === undefined) return <p class="calm">Reading …</p>;
+    return (
+      <article>
+        <a href="#/">← All</a>
+        <p role="alert">This page cannot be shown. {printable(sentenceOf(error))}</p>
+      </article>
+    );
+  }
 
   const problem = reported && !isOutdated(reported, page) ? reported : undefined;
   const deadlocked = page.deadlock && ({ state: 'deadlock', tone: 'bad' } as const);
@@ -139,23 +151,41 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   );
 }
 
-/** Sends a request whenever `about` changes, and ignores responses to superseded requests. */
+/**
+ * Sends a request whenever `about` changes, and again `intervalMs` after each response while the page is up to date.
+ * Ignores responses to superseded requests. Returns why the last request has failed.
+ */
 function useRequest<Result>(
   load: () => Promise<Result>,
   onResult: (result: Result) => void,
   about: unknown,
-): void {
+  intervalMs: number,
+): string | undefined {
+  const [error, setError] = useState<string>();
   useEffect(() => {
     let isCurrent = true;
-    load().then(
-      (result) => isCurrent && onResult(result),
-      // Ignore errors, because the page header already reports that the server is unreachable.
-      () => undefined,
-    );
+    let timer = 0;
+    const schedule = (): void => {
+      if (isCurrent)
+        timer = window.setTimeout(() => (isLive.value ? run() : schedule()), intervalMs);
+    };
+    const run = (): void =>
+      void load()
+        .then((result) => {
+          if (isCurrent) onResult(result);
+          return undefined;
+        }, textOf)
+        .then((failure) => {
+          if (isCurrent) setError(failure);
+          schedule();
+        });
+    run();
     return () => {
       isCurrent = false;
+      clearTimeout(timer);
     };
   }, [about]);
+  return error;
 }
 
 /**

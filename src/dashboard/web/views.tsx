@@ -1,5 +1,6 @@
 import { holderOfSession, runsClient } from '../../diagnosis/holder/holder.ts';
 import { type CheckedAction, parseTimestamp, type Kind, type Page } from '../shared/messages.ts';
+import { stateInView } from '../../diagnosis/holder/state.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type {
   ElectionView,
@@ -9,8 +10,17 @@ import type {
   StateView,
 } from '../../inspect/views.ts';
 import { LockSection, ReservationFacts } from './lock-section.tsx';
-import { Command, Facts, Timestamp, nodeOf, Section, State, Table } from './components.tsx';
 import { ActionButton } from './dialog.tsx';
+import {
+  Command,
+  Facts,
+  Liveness,
+  Timestamp,
+  nodeOf,
+  Section,
+  State,
+  Table,
+} from './components.tsx';
 import { hashOf } from './route.ts';
 import { ServerSection } from './server-section.tsx';
 import { now } from './store.ts';
@@ -23,7 +33,7 @@ export function ViewOf({ page }: { page: Page }) {
   if (terraform) return <TerraformSection lock={terraform} />;
   switch (view?.kind) {
     case 'Lock':
-      return <LockSection view={view} queue={page.queue} />;
+      return <LockSection view={view} queue={page.queue} restarts={page.restarts} />;
     case 'Election':
       return <ElectionSection view={view} />;
     case 'Schedule':
@@ -125,9 +135,7 @@ function ElectionSection({ view }: { view: ElectionView }) {
           <ul class="log queue">
             {candidates.map(({ identity, pod: own, sessionState }) => (
               <li key={identity}>
-                <State tone={sessionState === 'live' ? 'good' : 'bad'}>
-                  {sessionState === 'live' ? 'alive' : sessionState}
-                </State>
+                <Liveness state={stateInView({ sessionState })} />
                 <span>
                   {printable(identity)} <small>{nodeOf(own)}</small>
                 </span>

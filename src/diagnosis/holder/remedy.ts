@@ -97,7 +97,7 @@ function endPod(pod: EntryPod, entry: ObservedEntry, lock: ObservedLock): Remedy
 
 function removeEnded(
   state: Exclude<HolderState, 'live'>,
-  { id, session, lockDelay }: ObservedEntry,
+  { id, session, lockDelay, restart }: ObservedEntry,
   lock: ObservedLock,
 ): RemedyStep {
   if (state === 'abandoned') return removeHolder('to free the lock now', lock, id);
@@ -110,10 +110,10 @@ function removeEnded(
     );
   switch (state) {
     case 'silent':
-      return revokeSession(session, lock.namespace, '--now');
     case 'overdue':
-      return revokeSession(session, lock.namespace);
     case 'restarted':
+      // Without a proof, `revoke` must first watch whether the session renews.
+      if (restart !== 'proven') return revokeSession(session, lock.namespace);
       return {
         ...revokeSession(session, lock.namespace, '--now'),
         text: 'to free all locks of that process',

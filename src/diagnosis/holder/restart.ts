@@ -46,12 +46,16 @@ export function isProvenDead(
   return verdictOn(unreported, session, { serverTime, ttl })?.kind === 'dead';
 }
 
-/** A session that names no container may be in any of the main ones. */
+/** A session that names no container may be in any of the main ones, or in a native sidecar. */
 function statusesOf(pod: unknown, container: string | undefined): readonly Json[] {
   const { containerStatuses, initContainerStatuses } = objectAt(pod, 'status');
   const main = list(containerStatuses);
-  if (container === undefined) return main;
-  return [...main, ...list(initContainerStatuses)].filter(({ name }) => name === container);
+  const init = list(initContainerStatuses);
+  if (container !== undefined) return [...main, ...init].filter(({ name }) => name === container);
+  const sidecars = list(objectAt(pod, 'spec').initContainers)
+    .filter(({ restartPolicy }) => restartPolicy === 'Always')
+    .map(({ name }) => init.find((status) => status.name === name) ?? {});
+  return [...main, ...sidecars];
 }
 
 /** Whether a run of the container has given way to another since the session began, and after its last renewal. */
@@ -60,6 +64,8 @@ function hasRestartedSince(status: Json, { startedAt, renewedAt }: SessionTimes)
   const current = objectAt(state, state.running === undefined ? 'terminated' : 'running');
   const previous = objectAt(objectAt(status, 'lastState'), 'terminated');
   const endedAt = parseTime(previous.finishedAt);
+  // A first run can seem to start after its session, if the node's clock is ahead.
+  if (!status.restartCount && endedAt === undefined) return false;
   // In a crash loop, the next run has not started yet.
   const restartedAt = state.waiting === undefined ? parseTime(current.startedAt) : endedAt;
   if (restartedAt === undefined || startedAt === undefined) return false;

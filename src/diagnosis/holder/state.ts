@@ -44,3 +44,20 @@ function renewalState({ renewedAgoMs, silentAfterMs, ttlMs }: SessionEvidence): 
   if (renewedAgoMs > ttlMs) return 'overdue';
   return renewedAgoMs > silentAfterMs ? 'silent' : 'live';
 }
+
+/** The fields in which the JSON of a holder or waiter has its state. */
+interface StateFields {
+  readonly sessionState: 'live' | 'overdue' | 'blank' | 'missing';
+  readonly silentSeconds?: number | null;
+  readonly void?: boolean;
+}
+
+/** Returns the state that a view was made from. A view knows nothing of restarts. */
+export function stateInView(view: StateFields, restart?: Restart): HolderState {
+  const { sessionState, silentSeconds = null } = view;
+  if (view.void) return 'abandoned';
+  if (sessionState === 'blank') return 'revoked';
+  if (sessionState === 'missing') return sessionState;
+  if (restart) return 'restarted';
+  return sessionState === 'live' && silentSeconds !== null ? 'silent' : sessionState;
+}

@@ -2,6 +2,7 @@ import { FORMAT_VERSION } from '../../protocol/entry.ts';
 import { durationText } from '../../util/text.ts';
 import { holderRemedy } from '../holder/remedy.ts';
 import type { HolderState } from '../holder/state.ts';
+import { verdictText } from '../holder/verdict.ts';
 import type { LockProblem } from './lock-problem.ts';
 import {
   mayBeAlive,
@@ -65,52 +66,45 @@ export function holderProblem(
     const late = `${cause}. ${ownerName(waiter, lock)} should have taken the lock over by now, and the reason is unknown`;
     return { ...base, severity: 'warning', cause: late, remedy };
   }
-  const isNotable = state === 'missing' || state === 'restarted' || until - now > REACTION_MS;
+  // The remaining time does not count, because the holder blocks until the end.
+  const isNotable =
+    state === 'missing' || state === 'restarted' || takeoverMs(state, entry) > REACTION_MS;
   return { ...base, severity: isNotable ? 'warning' : 'info', until, remedy };
 }
 
-function symptom(
-  state: NotLive,
-  { renewedAt, lockDelay, restart }: ObservedEntry,
-  now: number,
-): string {
-  const renewal =
-    renewedAt === undefined
-      ? 'it never renewed'
-      : `it last renewed ${durationText((now - renewedAt) / 1_000)} ago`;
+function symptom(state: NotLive, entry: ObservedEntry, now: number): string {
+  const { lockDelay } = entry;
   const delay = lockDelay === 0 ? '' : ` (its lockDelay is ${durationText(lockDelay)})`;
   switch (state) {
     case 'silent':
     case 'overdue':
-      return `and has probably ended: ${renewal}${delay}`;
     case 'restarted':
-      return `and has ${restart === 'proven' ? '' : 'probably '}ended: its container was restarted${delay}`;
+      return `and ${verdictText(entry, now)}${delay}`;
     case 'revoked':
-      return `but its session was revoked${delay}`;
     case 'missing':
-      return `but its session is missing${delay}`;
+      return `but its session ${state === 'revoked' ? 'was revoked' : 'is missing'}${delay}`;
     case 'abandoned':
-      return 'but has abandoned that lock request';
+      return `but ${verdictText(entry, now)}`;
   }
 }
 
-/**
- * Estimates when the waiter removes the holder. The time of a revocation or deletion is not stored, so it is assumed to
- * be now.
- */
+/** How long a takeover takes from the holder's last sign of life. */
+function takeoverMs(state: NotLive, { sessionTtl, lockDelay }: ObservedEntry): number {
+  if (state === 'abandoned') return 0;
+  return ((state === 'revoked' ? 0 : sessionTtl) + lockDelay) * 1_000;
+}
+
+/** Estimates when the waiter removes the holder. The time of a deletion is not stored, so it is assumed to be now. */
 function removedAt(
   state: NotLive,
   holder: ObservedEntry,
   waiter: ObservedEntry,
   now: number,
 ): number {
-  if (state === 'abandoned') return now;
-  const delayMs = holder.lockDelay * 1_000;
-  if (state === 'revoked') return now + delayMs;
-  // A waiter does not trust timestamps, and watches the session for a whole TTL.
+  // A waiter does not trust timestamps, and counts from when it first saw the last renewal or the revocation.
   const watchedFrom =
-    state === 'missing'
+    state === 'missing' || state === 'abandoned'
       ? now
       : Math.max(holder.renewedAt ?? 0, holder.since ?? 0, waiter.since ?? now);
-  return watchedFrom + holder.sessionTtl * 1_000 + delayMs;
+  return watchedFrom + takeoverMs(state, holder);
 }

@@ -15,11 +15,11 @@ import {
 } from './observed-lock.ts';
 import { REACTION_MS } from './stall.ts';
 
-/** Waits that are shorter than this need no explanation. */
+/** A queue that has moved within this time needs no explanation. */
 const SHORT_WAIT_MS = 10_000;
 
 /**
- * Explains why the queue of a lock does not advance although all its holders are working. Every wait that is not short
+ * Explains why the queue of a lock does not advance although all its holders are working. Every stall that is not short
  * gets an explanation, if only `unexplained`.
  */
 export function queueProblem(lock: ObservedLock, now: number): LockProblem | undefined {
@@ -35,7 +35,7 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
   if (next?.mode === 'permit' && next.weight > limitOf(next, resized)) {
     return { ...base, ...tooFewPermits(lock, next) };
   }
-  if (now - Math.min(since, first.since ?? now) < SHORT_WAIT_MS) return undefined;
+  if (now - since < SHORT_WAIT_MS) return undefined;
   const stalled = `the queue of lock ${lock.name} has not moved for ${durationText((now - since) / 1_000)}`;
   const [oldest] = holders.toSorted((a, b) => (a.since ?? now) - (b.since ?? now));
   // A lock server lists only some of the holders.

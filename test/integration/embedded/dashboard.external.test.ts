@@ -14,7 +14,9 @@ import {
 } from '../../../src/dashboard/server/serve-dashboard.ts';
 import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
 import { setInvocation } from '../../../src/cli-runtime/output/command-line.ts';
-import type { Lease } from '../../../src/protocol/lease.ts';
+import { TIMING_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
+import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import { Program } from '../../../harness/process/program.ts';
 import type { Refused } from '../../../src/kube/outcome.ts';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
@@ -141,6 +143,25 @@ async function contend(minutes: number, locks: Record<string, [string, string]>)
       [`queue.${waiter}`]: `${entries.get(waiter) ?? ''} seen=1`,
     });
   }
+}
+
+/** States that a session is renewed every 5 s. Nobody does that, so it falls silent long before its TTL ends. */
+async function missRenewals(session: string): Promise<void> {
+  const { transport } = await openCluster({ kubeconfig: folder('kubeconfig') });
+  const annotations = { [TIMING_ANNOTATION]: '{"v":1,"renewEveryMs":5000,"validForMs":2880000}' };
+  const api = leaseApi(transport, 'default', 60_000);
+  const read = await api.get(session);
+  const uid = read.kind === 'done' ? (read.body.metadata.uid ?? '') : '';
+  await api.patch(session, { metadata: { uid, annotations } });
+  transport.close();
+}
+
+/** Schedules a job, and opens its page. */
+async function startJob(name: string) {
+  const job = (await client('first')).job(name, { every: '24h', atMost: '1m' });
+  job.run(() => undefined).catch(() => undefined);
+  await open(name);
+  return job;
 }
 
 /** Creates a Pod that requests the lock `database` of the namespace `default`. Returns the Pod's uid. */
@@ -376,9 +397,9 @@ needs(BROWSER).describe('the dashboard', () => {
     const dialog = page.getByRole('dialog');
     const remove = page.getByRole('button', { name: 'Remove the entry' });
     await remove.click();
-    await dialog.getByText(/because its heartbeat Lease is gone/).waitFor();
+    await dialog.getByText(/its session is missing/).waitFor();
     await hangingPod('billing');
-    await page.getByText('alive and renewing').waitFor();
+    await page.getByText('alive', { exact: true }).waitFor();
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText(/^Nothing was changed/).waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
@@ -390,9 +411,9 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();
     await dialog.getByRole('button', { name: 'Close' }).click();
-    await page.getByText('alive and renewing').waitFor({ state: 'detached' });
+    await page.getByText('alive', { exact: true }).waitFor({ state: 'detached' });
     await remove.click();
-    await dialog.getByText(/^Pod billing is gone\.|because its heartbeat Lease is gone/).waitFor();
+    await dialog.getByText(/its session is missing/).waitFor();
     expect(await dialog.getByText('Two processes might use the lock at once.').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();
@@ -481,6 +502,155 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('until it ends', { exact: true }).waitFor();
     await page.getByText(/^More Pods may be waiting\. To see them/).waitFor();
     await page.getByText('Live', { exact: true }).waitFor();
+  });
+
+  it('shows without a reload that a holder has fallen silent, and says the same in its dialogs', async () => {
+    const entry = await hangingPod('billing');
+    await writeLock('invoices', { 'holder.billing': entry(40) });
+    await open('invoices');
+    await page.getByText('alive', { exact: true }).waitFor();
+    await missRenewals('billing-0abilling');
+    await page.locator('dd').getByText('silent', { exact: true }).waitFor();
+    await page.getByText('More', { exact: true }).click();
+    await page.getByRole('button', { name: 'Take by force' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText(/^The holder has probably ended: it last renewed \w+ ago/).waitFor();
+    await dialog.getByRole('button', { name: 'Take by force' }).click();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.locator('.spans li').getByText('lost: taken by force').waitFor();
+  });
+
+  it('frees the locks of a silent holder without waiting for a third of its TTL', async () => {
+    await contend(40, { invoices: ['first', 'second'] });
+    await missRenewals('first-0afirst');
+    await page.getByRole('button', { name: 'Free its locks' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog
+      .getByText(/^If its process still runs, it may keep working for another \d+m/)
+      .waitFor();
+    await dialog.getByRole('button', { name: 'Free its locks' }).click();
+    await dialog.getByText('Done', { exact: true }).waitFor();
+    await page.getByText('second holds it.').waitFor();
+  });
+
+  it('names a job as applications do, and reports that somebody else has paused it meanwhile', async () => {
+    const job = await startJob('Nightly Report');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('heading', { name: 'Pause Nightly Report' }).waitFor();
+    await dialog.getByText('Scheduled runs are skipped').waitFor();
+    await job.pause({ reason: 'theirs' });
+    await dialog.getByRole('button', { name: 'Pause' }).click();
+    await dialog.getByText(/job Nightly Report is paused already.*theirs/).waitFor();
+    await dialog.getByText('Not done').waitFor();
+  });
+
+  it('cannot confirm a dialog during an outage', async () => {
+    await startJob('report');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    const confirm = page.getByRole('dialog').getByRole('button', { name: 'Pause' });
+    await confirm.waitFor();
+    const { port } = server;
+    await server.stop();
+    await page.getByText('so you cannot confirm').waitFor();
+    expect(await confirm.isDisabled()).toBe(true);
+    server = await ApiServer.start({ port, state: server.state() });
+    await confirm.click();
+    await page.getByText('Done', { exact: true }).waitFor();
+  });
+
+  it('offers Close instead of Cancel once an action is confirmed', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    await page.getByRole('button', { name: 'Request release' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('button', { name: 'Cancel' }).waitFor();
+    // The confirmation is never answered.
+    await page.route('**/repairs/*', () => undefined);
+    await dialog.getByRole('button', { name: 'Request release' }).click();
+    await dialog.getByText('The action goes on if you close this dialog.').waitFor();
+    expect(await dialog.getByRole('button').allInnerTexts()).toEqual(['Close', 'Request release']);
+  });
+
+  it('says that the dashboard was restarted, and recovers when its new address is opened', async () => {
+    const port = Number(new URL(dashboard.address).port);
+    await dashboard[Symbol.asyncDispose]();
+    await page.getByText('is not responding').waitFor();
+    const cluster = await openCluster({ kubeconfig: folder('kubeconfig') });
+    dashboard = await serveDashboard(cluster, { port, folder: folder('page') });
+    await page.getByText('Open the new address that it has printed.').waitFor();
+    await (await page.context().newPage()).goto(dashboard.address);
+    await page.getByText('Live', { exact: true }).waitFor();
+  });
+
+  it('moves from the search into the list by keyboard, and keeps the focused row below the header', async () => {
+    const first = await client('first');
+    const names = Array.from({ length: 40 }, (_, number) => `order-${String(number + 10)}`);
+    await Promise.all(names.map((name) => first.lock(name).acquire()));
+    await page.getByRole('button', { name: 'Locks 40' }).waitFor();
+    const focused = (name: string) => page.locator('a:focus', { hasText: name });
+    await page.keyboard.press('/');
+    await page.keyboard.type('order');
+    for (const name of names) {
+      await page.keyboard.press('ArrowDown');
+      await focused(name).waitFor();
+    }
+    for (const name of names.slice(5, -1).reverse()) {
+      await page.keyboard.press('ArrowUp');
+      await focused(name).waitFor();
+    }
+    const [row, header] = [
+      await focused('order').boundingBox(),
+      await page.locator('header').boundingBox(),
+    ];
+    expect(row?.y).toBeGreaterThanOrEqual(header?.height ?? NaN);
+    await page.getByRole('searchbox').fill('{"type":"long-wait","lock":"order-17"}');
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'order-17', level: 1 }).waitFor();
+  });
+
+  it('opens an address with the name that applications use, and explains an invalid one', async () => {
+    await (await client('first')).lock('Customer Import').acquire();
+    const { origin } = new URL(dashboard.address);
+    await page.goto(`${origin}/#/lock/default/Customer Import`);
+    await page.locator('.title').getByText('held').waitFor();
+    await page.goto(`${origin}/#/lock/No_Namespace/x`);
+    await page
+      .getByRole('alert')
+      .getByText(/cannot be shown.*namespace/i)
+      .waitFor();
+  });
+
+  it('wraps long names and reasons in a narrow window', async () => {
+    await page.setViewportSize({ width: 400, height: 800 });
+    const name = 'n'.repeat(200);
+    const owner = `ip-10-0-0-1.${'eu-central-1.'.repeat(3)}compute.internal`;
+    const reason = `https://ci.example/${'runs/'.repeat(40)}`;
+    const flags = [
+      '--owner',
+      owner,
+      '--reason',
+      reason,
+      '--permits',
+      '3',
+      '--kubeconfig',
+      folder('kubeconfig'),
+    ];
+    expect((await Program.start(['reserve', name, ...flags], {}).finished).code).toBe(0);
+    await (await client('first')).semaphore(name, { permits: 3 }).acquire();
+    const overflow = (selector: string) =>
+      page.evaluate(
+        `(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)(document.querySelector('${selector}'))`,
+      );
+    await open(name);
+    await page.getByText('More', { exact: true }).click();
+    expect(await overflow('html')).toBe(0);
+    await page.getByRole('button', { name: /^Take from a reservation/ }).click();
+    await page
+      .getByRole('dialog')
+      .getByText(/^WARNING/)
+      .waitFor();
+    expect(await overflow('dialog')).toBe(0);
   });
 
   it('escapes HTML in lock names and metadata', async () => {

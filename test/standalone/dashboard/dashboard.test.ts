@@ -152,8 +152,8 @@ describe("the dashboard's problem list", () => {
   });
 
   it('shows a replaced leader that had stopped renewing, for ten minutes after the takeover', () => {
-    const election = (seconds: number): Lease => {
-      const last = { v: 1, term: 3, leader: 'ingest-0', ended: ago(seconds), reason: 'silent' };
+    const election = (seconds: number, leader = 'ingest-0'): Lease => {
+      const last = { v: 1, term: 3, leader, ended: ago(seconds), reason: 'silent' };
       const annotations = { 'leasehold.dev/last-term': JSON.stringify(last) };
       const times = { acquireTime: ago(seconds), renewTime: ago(1), leaseDurationSeconds: 15 };
       const spec = { holderIdentity: 'ingest-2', leaseTransitions: 4, ...times };
@@ -163,6 +163,7 @@ describe("the dashboard's problem list", () => {
       { tone: 'warn', sentence: 'ingest-2 leads. ingest-0 stopped renewing.' },
     ]);
     expect(troubles(election(700))).toEqual([]);
+    expect(troubles(election(300, 'ingest-2'))).toEqual([]);
   });
 
   it('reports an unreadable lock entry and the field manager that wrote it', () => {
@@ -191,9 +192,10 @@ describe("the dashboard's problem list", () => {
       refresh(model, at, session('a'), session('b'), ...leases).troubles;
     const stuck = lock('x', ['a', 700], ['b', 600]);
     expect(problemsAt(NOW, stuck)).toMatchObject([{ state: 'held long' }]);
+    const granted = lockLease('x', { 'holder/0a-2': entry('b-0a') });
     const resolved = { state: 'resolved', tone: 'good', sentence: 'b holds it.' };
-    expect(problemsAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
-    expect(problemsAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
+    expect(problemsAt(NOW + 1_000, granted)).toMatchObject([resolved]);
+    expect(problemsAt(NOW + 10_000, granted)).toMatchObject([resolved]);
     const free = { ...resolved, since: NOW + 1_000, sentence: 'The lock is free.' };
     expect(problemsAt(NOW + 20_000)).toMatchObject([free]);
     expect(problemsAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
@@ -243,22 +245,21 @@ describe('the dialog for removing a malformed holder annotation', () => {
     const alive = {
       risk: { tone: 'bad' },
       first: { repair: 'delete-pod', target: 'a' },
-      facts: [
-        ['holder', 'probably a'],
-        ['renewed', new Date(NOW - 1_000).toISOString()],
-      ],
+      facts: [['holder', 'probably a']],
     };
     expect(await preview(200, session('a'))).toMatchObject(alive);
     expect(await preview(403, session('a'))).toMatchObject(alive);
   });
 
-  it('shows no warning if the probable holder has exited or stopped renewing', async () => {
-    const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
-    expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
-    const silent =
-      'The holder stopped renewing 60s ago. If it was only frozen, it might still write to your data when it resumes.';
-    expect(await preview(200, session('a', 60))).toMatchObject(calm(silent));
-    expect((await preview(200)).risk?.text).toMatch(/because its heartbeat Lease is gone/);
+  it('also warns if its Pod is gone, but its session is renewed', async () => {
+    expect((await preview(404, session('a'))).risk?.tone).toBe('bad');
+  });
+
+  it('does not warn of two holders if the probable holder is overdue or has no session', async () => {
+    const overdue = await preview(200, session('a', 60));
+    expect([overdue.risk?.tone, overdue.first]).toEqual(['quiet', undefined]);
+    expect(overdue.said?.[0]).toBe('The holder has probably ended: it last renewed 60s ago.');
+    expect((await preview(200)).risk?.tone).toBe('warn');
   });
 });
 
@@ -351,6 +352,35 @@ describe('the list', () => {
     expect(finds('nothing')).toEqual([]);
   });
 
+  it.each([
+    ['{"level":"warn","lock":"Customer Import","waitedMs":30000}', 'Customer Import'],
+    ['{"type":"long-wait","lock":"report#7"}', 'report#7'],
+    ['{"type":"long-wait","lock":"db"}', 'db'],
+    ['still waiting for lock db after 30 s: held by billing', 'db'],
+    ['still waiting for lock report#7 after 30 s', 'report#7'],
+    ['pod/web-0', 'monthly-invoices'],
+    ['web-0   1/1     Running   0          5m', 'monthly-invoices'],
+    ['ns   web-0   1/1     Running   0          5m', 'monthly-invoices'],
+    ['ns/monthly-invoices', 'monthly-invoices'],
+    ['lock:monthly-invoices', 'monthly-invoices'],
+  ])('finds only the right lock for %s', (query, name) => {
+    const all = [
+      ...['Customer Import', 'report#7', 'report', 'db'].map((one) => row(one)),
+      row('monthly-invoices', { who: 'web-0' }),
+      row('other', { who: 'web-1' }),
+    ];
+    expect(all.filter(matcherOf(query)).map((one) => one.name)).toEqual([name]);
+  });
+
+  it('finds a lock by any waiter, and a lock that is only named like a shard', () => {
+    const waiters = Array.from({ length: 60 }, (_, n): [string, number] => [`w${String(n)}`, 5]);
+    const all = rowsOf(snapshotOf([lock('db.shard-1', ['a', 9], ...waiters)]));
+    for (const query of ['w59', 'db.shard-1'])
+      expect(all.filter(matcherOf(query))).toMatchObject([{ kind: 'lock', name: 'db.shard-1' }]);
+    const shards = rowsOf(snapshotOf([lock('db.shard-1', ['a', 9]), lock('db.members', ['a', 9])]));
+    expect(shards.filter(matcherOf('db.shard-1'))).toMatchObject([{ kind: 'shards', name: 'db' }]);
+  });
+
   it('finds the locks with long-waiting callers, sorted by descending wait time', () => {
     const leases = [
       session('a'),
@@ -429,8 +459,8 @@ describe('the list', () => {
     expect(routeOf('')).toBeUndefined();
   });
 
-  it('rejects a dashboard URL with a namespace or name that is unsafe in an API request path', () => {
-    expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('must contain a valid kind');
+  it('lets no namespace or name of a dashboard URL escape its API request path', () => {
+    expect(parseSubject(['lock', 'ns', '../pods']).lease).toMatch(/^pods-[0-9a-f]+$/);
     expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('must contain a valid kind');
     expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');
     expect(() => parseSubject(['node', 'ns', 'x'])).toThrow('must contain a valid kind');

@@ -288,8 +288,8 @@ describe('the dialog for taking a lock from a Pod', () => {
   });
 
   it('does not offer to delete a replacement Pod of the same name', async () => {
-    const { risk, first } = await preview(running({ uid: 'other' }));
-    expect(risk?.text).toMatch(/^Pod holder is gone/);
+    const { said, first } = await preview(running({ uid: 'other' }));
+    expect(said?.[0]).toMatch(/^Pod holder is gone/);
     expect(first).toBeUndefined();
   });
 });

@@ -261,7 +261,7 @@ describe('the check for stuck objects', () => {
         level: 'warning',
         message:
           'a holds lock x, and has probably ended: it last renewed 5m10s ago; 1 waiter is queued. This resolves itself within about 5m',
-        remedy: 'if the process has exited, revoke its session: leasehold revoke a-1 --now -n ns',
+        remedy: 'if the process has exited, revoke its session: leasehold revoke a-1 -n ns',
       },
     ]);
     expect(stuck(killed(260), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);

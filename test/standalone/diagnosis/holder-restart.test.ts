@@ -76,7 +76,18 @@ describe('a holder with a TTL of an hour, in a cluster without the operator', ()
       kind: 'session-restarted',
       severity: 'warning',
       cause: `${cause}; 1 waiter is queued`,
-      remedy: [{ command: ['leasehold', 'revoke', name, '--now', '-n', 'default'] }],
+      remedy: [
+        {
+          command: [
+            'leasehold',
+            'revoke',
+            name,
+            ...(cause === PROVEN ? ['--now'] : []),
+            '-n',
+            'default',
+          ],
+        },
+      ],
     });
     expect(isGranted).toBe(false);
     const context = { api: leaseApi(viewer.requests, 'default', 1_000), clock: viewer.host };
@@ -140,9 +151,10 @@ describe('seemsRestarted', () => {
   const session = (container?: string) => ({ container, startedAt: BEGAN, renewedAt: BEGAN });
 
   /** @param starts - for each container, the seconds from the start of the session to that of its current run */
-  function pod(starts: Record<string, number>, field = 'containerStatuses'): object {
+  function pod(starts: Record<string, number>, field = 'containerStatuses'): { status: object } {
     const statuses = Object.entries(starts).map(([name, after]) => ({
       name,
+      restartCount: 1,
       state: { running: { startedAt: seconds(BEGAN + after * 1_000) } },
     }));
     return { status: { [field]: statuses } };
@@ -160,6 +172,24 @@ describe('seemsRestarted', () => {
     expect(seemsRestarted(pod({ app: 70, proxy: 70 }), session())).toBe(true);
     expect(seemsRestarted(pod({ app: 70, proxy: -5 }), session())).toBe(false);
     expect(seemsRestarted(pod({}), session())).toBe(false);
+  });
+
+  it("is false for a container's first run, however far the node's clock is ahead", () => {
+    const first = {
+      name: 'app',
+      restartCount: 0,
+      state: { running: { startedAt: seconds(BEGAN + 30_000) } },
+    };
+    expect(seemsRestarted({ status: { containerStatuses: [first] } }, session('app'))).toBe(false);
+  });
+
+  it('counts a native sidecar among the containers of a session that names none', () => {
+    const withSidecar = (agent: number) => ({
+      spec: { initContainers: [{ name: 'agent', restartPolicy: 'Always' }] },
+      status: { ...pod({ app: 70 }).status, ...pod({ agent }, 'initContainerStatuses').status },
+    });
+    expect(seemsRestarted(withSidecar(-5), session())).toBe(false);
+    expect(seemsRestarted(withSidecar(70), session())).toBe(true);
   });
 
   it.each(['*', '?'])('is false for the container %s, whose users may still work', (container) => {

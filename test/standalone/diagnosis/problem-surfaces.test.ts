@@ -8,6 +8,12 @@ import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts'
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import { actionsOf } from '../../../src/dashboard/server/actions.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
+import { ViewModel } from '../../../src/dashboard/server/view-model.ts';
+import { matcherOf } from '../../../src/dashboard/web/shown-rows.ts';
+import { EMBEDDED_SERVER } from '../../../src/diagnosis/lock-servers.ts';
+import { statusReader } from '../../../src/inspect/status-reader.ts';
+import { systemClock } from '../../../src/kube/system-clock.ts';
+import { done } from '../sim/world/responses.ts';
 import { causeText, needsAttention, remedyText } from '../../../src/diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../../src/inspect/diagnosis.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
@@ -21,7 +27,17 @@ import { converted, reservationMetadata } from '../../../src/protocol/reservatio
 import { asRevoked } from '../../../src/protocol/session-lease.ts';
 import { membersOf, serviceNames } from '../../../src/lock-server/server/service-names.ts';
 import { must } from '../support/world/helpers.ts';
-import { ago, AT, described, entry, lease, lock, session, snapshotOf } from '../support/leases.ts';
+import {
+  ago,
+  AT,
+  described,
+  entry,
+  lease,
+  listed,
+  lock,
+  session,
+  snapshotOf,
+} from '../support/leases.ts';
 
 type Kind = LeaseProblem['kind'];
 
@@ -196,6 +212,38 @@ describe.each(Object.entries(CASES) as [Kind, Lease[]][])('the problem %s', (kin
   });
 });
 
+it.each([
+  [
+    'a failed job is paused',
+    CASES.failing,
+    [job({ last: { ...RUN, outcome: 'failed' }, paused: { since: ago(0) } })],
+  ],
+  [
+    'the waiter behind a reservation gives up',
+    CASES.reserved,
+    [lock('x', holder('a-1', OF_ALICE)), RESERVED],
+  ],
+  [
+    'the waiter for a paused lock gives up',
+    CASES['lock-paused'],
+    [lock('x', { 'leasehold.dev/permits': 'limit=0 stated=1' })],
+  ],
+])('the dashboard does not call a problem resolved when %s', (_, before, after) => {
+  const model = new ViewModel();
+  const states = (leases: readonly Lease[]) =>
+    model.updateProblems(snapshotOf(...leases), EMPTY_POD_CONTEXT)?.map((one) => one.state);
+  expect(states(before)).toHaveLength(1);
+  expect(states(after)).toEqual([]);
+  expect(states([])).toEqual(['resolved']);
+});
+
+it('a lock server inside an embedded API server needs no replicas', () => {
+  const inside = session('a-1', 1, {}, { holderIdentity: EMBEDDED_SERVER });
+  const snapshot = snapshotOf(...server(['a-1'], 16).map((one) => (one === A ? inside : one)));
+  expect(findProblems(snapshot, EMPTY_POD_CONTEXT)).toEqual([]);
+  expect(rowsOf(snapshot)[0]).toMatchObject({ kind: 'server', state: 'serving' });
+});
+
 it('the dashboard omits an overdue session that holds no lock', () => {
   expect(findProblems(snapshotOf(session('a-1', 300)), EMPTY_POD_CONTEXT)).toEqual([]);
 });
@@ -232,6 +280,24 @@ describe('a reservation', () => {
     ]);
     expect(findProblems(snapshot, EMPTY_POD_CONTEXT)).toEqual([]);
     expect(rowsOf(snapshot)).toMatchObject([{ state: 'reserved', who: 'alice ("demo")' }]);
+  });
+
+  it('has the same state in status() as in ls', async () => {
+    const held = lock('x', holder('a-1', OF_ALICE));
+    const get = (name: string) => Promise.resolve(done(name === 'x' ? held : RESERVED, AT));
+    const reader = statusReader(
+      { api: { get, namespace: 'ns' }, clock: systemClock() },
+      new AbortController().signal,
+    );
+    expect((await reader.ofLease(lock('x'))).state).toBe('reserved');
+    expect(listed(snapshotOf(held, RESERVED), 'lock')[1]).toContain(' reserved ');
+  });
+
+  it('of a permit is found by its owner and its reason', () => {
+    const permit = holder('a-1', { ...OF_ALICE, mode: 'permit', weight: 1, of: 3 });
+    const rows = rowsOf(snapshotOf(lock('x', permit), RESERVED));
+    for (const query of ['alice', 'demo'])
+      expect(rows.filter(matcherOf(query))).toMatchObject([{ name: 'x' }]);
   });
 
   it.each([

@@ -100,8 +100,8 @@ describe('a lock, semaphore or group', () => {
   });
 
   it('gets advice in `leasehold describe` if a live holder blocks waiters', () => {
-    expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
-      '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waiter is queued.',
+    expect(adviceOn(lock('config', [reader('a', 10), reader('b', 90)], [['c', 12]]))).toEqual([
+      '  Cause: the queue of lock config has not moved for 10s: train-x2kq4, train-9pl2c hold it, and 1 waiter is queued.',
       '  If train-9pl2c should have finished by now, request a release:',
       '  leasehold release config --ask -n ns',
       '  If the holder hangs, restart it: terminate process train-9pl2c.',
@@ -123,18 +123,18 @@ describe('a lock, semaphore or group', () => {
       validForMs: 240_000,
     });
     const lines = describeLock(disk, [timed, sessionOf('b')]);
-    expect(lines.some((line) => line.endsWith('has missed a renewal'))).toBe(isMissed);
+    expect(lines.some((line) => line.includes('has missed a renewal'))).toBe(isMissed);
   });
 
   it('gets advice in `leasehold describe` if a holder with a long TTL misses renewals', () => {
     const sessions = [sessionOf('a', 350, 600), sessionOf('b')];
     expect(describeLock(disk, sessions)).toContain(
-      '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
+      '  Session   silent: has missed a renewal, 4m10s of its ttl left, 2m old',
     );
     expect(adviceOn(disk, sessions)).toEqual([
       '  Cause: train-x2kq4 holds lock disk, and has probably ended: it last renewed 5m50s ago; 1 waiter is queued. This resolves itself within about 4m10s.',
       '  If the process has exited, revoke its session:',
-      '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
+      '  leasehold revoke train-x2kq4-1f9a3c21 -n ns',
     ]);
   });
 
