@@ -1,4 +1,5 @@
 import { isLeaseholdError } from '../util/errors.ts';
+import { explanationOf } from '../util/explanation.ts';
 import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from './exit-codes.ts';
 import { withConnectionFlags } from './output/command-line.ts';
 import { oneLine } from './output/escape.ts';
@@ -23,7 +24,7 @@ export function notStarted(
  */
 export function reasonOf(signal: AbortSignal): string {
   const reason: unknown = signal.reason;
-  if (isLeaseholdError(reason)) return reason.message.replace(/; stop .*$/, '');
+  if (isLeaseholdError(reason)) return explanationOf(reason)?.cause ?? reason.message;
   return 'the lock or leadership was not renewed in time';
 }
 

@@ -1,10 +1,8 @@
 import type { LeaseholdError } from '../util/errors.ts';
+import { explanationOf } from '../util/explanation.ts';
 import { Failure } from './exit-code-of.ts';
 import { EXIT_OF_ERROR } from './exit-codes.ts';
 import { cmd } from './output/command-line.ts';
-
-/** Captures the cause in the library's message, and in it the number of permits that the other process states. */
-const CAUSE = /^(.* here, but to a (?:lock|semaphore of (\d+) permits).*): use the [^:]*$/s;
 
 /**
  * Replaces the remedy of `PERMITS_DISAGREE` with one for the command line, which cannot take several permits.
@@ -17,7 +15,8 @@ export function permitsFailure(
   permits: number | undefined,
   { namespace }: { readonly namespace: string },
 ): Error {
-  const [, cause, stated] = CAUSE.exec(error.message) ?? [];
+  const { cause, statedPermits } = explanationOf(error) ?? {};
+  const stated = statedPermits?.toString();
   if (cause === undefined) return error;
   const fail = (remedy: string): Failure =>
     new Failure(EXIT_OF_ERROR[error.code], `${cause}: ${remedy}`);

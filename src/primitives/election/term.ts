@@ -2,6 +2,7 @@ import type { Clock } from '../../util/clock.ts';
 import type { ResignRequest } from '../../protocol/election-lease.ts';
 import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
+import { explainedError, type Explanation } from '../../util/explanation.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
@@ -119,7 +120,7 @@ export class Term implements Leadership {
           this.#awaitedUntil = this.#clock.now() + candidate.settings.leaseDuration;
         this.#stopMonitor?.onLost(reason === 'expired' ? this.lease.expiresAt : -Infinity);
         this.#emit({ type: 'leadership-lost', election: this.name, reason, detail });
-        this.#end('LOST', `leadership of election ${this.name} was lost: ${detail}; stop the work`);
+        this.#end('LOST', stopWork(`leadership of election ${this.name} was lost: ${detail}`));
       },
     });
     Term.#ownMembers(this);
@@ -224,7 +225,7 @@ export class Term implements Leadership {
     this.#isLastTerm = true;
     this.#abortWork(
       'ABORTED',
-      `leadership of election ${this.name} is about to be resigned; stop the work`,
+      stopWork(`leadership of election ${this.name} is about to be resigned`),
     );
     await this.#scope.ended();
     // Only `run()` knows that the work of a lost term has ended.
@@ -252,11 +253,11 @@ export class Term implements Leadership {
       this.#stopMonitor?.onLost(this.lease.expiresAt);
       const detail = `the work was still running ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
       this.#emit({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
-      this.#end('LOST', `leadership of election ${name} was lost: ${detail}`);
+      this.#end('LOST', { cause: `leadership of election ${name} was lost: ${detail}` });
     });
     this.#abortWork(
       'ABORTED',
-      `leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}; stop the work`,
+      stopWork(`leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}`),
     );
   }
 
@@ -287,18 +288,18 @@ export class Term implements Leadership {
     this.#emit({ type: 'resign-requested', election: this.name, transferTo });
     this.#abortWork(
       'ABORTED',
-      `the leader of election ${this.name} was asked to resign; stop the work`,
+      stopWork(`the leader of election ${this.name} was asked to resign`),
     );
   }
 
-  #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
+  #abortWork(code: 'LOST' | 'ABORTED', why: Explanation): void {
     if (this.signal.aborted) return;
     if (code === 'ABORTED') this.#stopMonitor?.onStopRequested();
-    this.#scope.abort(new LeaseholdError(code, message));
+    this.#scope.abort(explainedError(code, why));
   }
 
-  #end(code: 'LOST' | 'ABORTED', message: string): void {
-    this.#abortWork(code, message);
+  #end(code: 'LOST' | 'ABORTED', why: Explanation): void {
+    this.#abortWork(code, why);
     this.#cancelGrace?.();
     this.lease.rejectPublications(this.#notPublished(code));
     this.#ended.resolve();
@@ -331,7 +332,7 @@ export class Term implements Leadership {
   async #release(transferTo: string | undefined): Promise<void> {
     if (!this.valid) return;
     this.resignedAt = this.#clock.now();
-    this.#end('ABORTED', `leadership of election ${this.name} was resigned`);
+    this.#end('ABORTED', { cause: `leadership of election ${this.name} was resigned` });
     const candidacyMs = this.#isLastTerm ? this.#clock.now() - this.#candidate.since : undefined;
     this.isReleasing = true;
     const isReleased = await this.lease.release(transferTo, candidacyMs);
@@ -341,4 +342,8 @@ export class Term implements Leadership {
     this.resignedAt = this.#clock.now();
     this.#emit({ type: 'leadership-released', election: this.name, transferTo });
   }
+}
+
+function stopWork(cause: string): Explanation {
+  return { cause, remedy: 'stop the work' };
 }

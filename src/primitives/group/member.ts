@@ -161,7 +161,8 @@ export class GroupMembership implements Membership {
     this.#neighbors.stop();
     this.#hold.entry.lost(reason, {
       event: { type: 'membership-lost', group: this.group, member: this.id, reason },
-      message: `the membership of group ${this.group} was lost: ${reason}; join again to become a new member`,
+      cause: `the membership of group ${this.group} was lost: ${reason}`,
+      remedy: 'join again to become a new member',
     });
     this.#onEnd();
   }

@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
 import { milliseconds, type Duration } from '../../util/duration.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
+import { explainedError } from '../../util/explanation.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
 import type { Attempt } from '../../session/session.ts';
@@ -346,10 +347,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     // Start the grace period before any listener runs, because a listener may release the lock or close the client.
     if (graceMs > 0)
       this.#cancelGrace = this.#entry.clock.schedule(graceMs, () => void this.#releaseEntry());
-    const loss = new LeaseholdError(
-      'EXPIRED',
-      `lock ${this.name} has reached its maximum hold time (atMost), and passes to the next holder; stop the work that it protects`,
-    );
+    const loss = explainedError('EXPIRED', {
+      cause: `lock ${this.name} has reached its maximum hold time (atMost), and passes to the next holder`,
+      remedy: 'stop the work that it protects',
+    });
     const { observe, eventFields } = this.#entry;
     observe({ type: 'expired', ...eventFields, fence: this.fence, heldMs: this.#heldMs });
     this.#work.lose(loss, graceMs > 0 ? this.#now + graceMs : this.#expiresAt);

@@ -1,6 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import { spanText } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
+import { explainedError, type Explanation } from '../../util/explanation.ts';
 import type { LeaseholdEvent, Observer } from '../../util/events.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Mode } from '../../protocol/mode.ts';
@@ -18,9 +19,8 @@ export function describeLocalHold({ acquiredAt, entry }: Hold): string {
 }
 
 /** The event and the error message that report the loss of a lock. */
-export interface LossReport {
+export interface LossReport extends Explanation {
   readonly event: LeaseholdEvent;
-  readonly message: string;
 }
 
 /**
@@ -132,11 +132,11 @@ export abstract class ProcessHold {
   }
 
   /** Notifies all callers that the lock is lost, so that their work stops. */
-  lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
+  lost(reason: string, { event, ...why } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
     holds[0]?.work.scope.inContext(() => this.observe(event));
-    for (const hold of holds) hold.lose(new LeaseholdError('LOST', message));
+    for (const hold of holds) hold.lose(explainedError('LOST', why));
   }
 
   #lossOfLock(reason: string): LossReport {
@@ -144,7 +144,8 @@ export abstract class ProcessHold {
     const heldMs = oldest ? this.clock.now() - oldest.acquiredAt : 0;
     return {
       event: { type: 'lost', ...this.eventFields, reason, heldMs },
-      message: `lock ${this.name} was lost: ${reason}; stop the work that it protects`,
+      cause: `lock ${this.name} was lost: ${reason}`,
+      remedy: 'stop the work that it protects',
     };
   }
 }

@@ -1,6 +1,6 @@
 import { holderName } from '../../diagnosis/holder/name.ts';
 import type { Entry } from '../../protocol/entry.ts';
-import { LeaseholdError } from '../../util/errors.ts';
+import { explainedError } from '../../util/explanation.ts';
 import { contradicts, limitOf } from '../../protocol/mode.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
@@ -36,10 +36,12 @@ export async function checkNoConflictingSpec(
         ? 'use the same number of permits in all programs (for a rollout, first run leasehold resize with --permits NEW --stated OLD)'
         : 'use the semaphore in all programs, all of its permits for work that must run alone';
     const holder = context.deaths.holderOf(entry);
-    throw new LeaseholdError(
-      'PERMITS_DISAGREE',
-      `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${holder.kind === 'process' ? 'session ' : ''}${holderName(holder, 'message')}: ${remedy}, and different names for different locks`,
-    );
+    const explanation = {
+      cause: `the name ${name.original} refers to ${describeSpec(spec, current)} here, but to ${describeSpec(entry, current)} in ${holder.kind === 'process' ? 'session ' : ''}${holderName(holder, 'message')}`,
+      remedy: `${remedy}, and different names for different locks`,
+      statedPermits: entry.of,
+    };
+    throw explainedError('PERMITS_DISAGREE', explanation, ': ');
   }
 }
 
