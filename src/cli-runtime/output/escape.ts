@@ -10,8 +10,13 @@ export { oneLine, PLAIN, printable } from '../../util/printable.ts';
  */
 export function shellWord(text: string): string {
   if (/^[\w.-]+$/.test(text)) return text;
-  if (printable(text) === text) return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  if (isQuotable(text)) return `'${text.replaceAll("'", String.raw`'\''`)}'`;
   return `$'${text.replace(/['\\]|[^\x20-\x7e]/gu, shellEscape)}'`;
+}
+
+/** Whether plain quotes are enough. The joiner in an emoji is printable, but terminals may drop it from a copy. */
+export function isQuotable(text: string): boolean {
+  return printable(text) === text && !text.includes('\u200d');
 }
 
 /** Writes UTF-8 bytes in octal, because `\u` depends on the shell's version and locale. */

@@ -12,6 +12,11 @@ import { forAll } from '../fuzz/budget.ts';
 
 const plain = (_: string, text: string): string => text;
 
+it('prints a joiner inside an emoji, and escapes any other', () => {
+  expect(printable('\u{1f469}\u200d\u{1f4bb}')).toBe('\u{1f469}\u200d\u{1f4bb}');
+  expect(printable('a\u200db')).toBe(String.raw`a\u{200d}b`);
+});
+
 describe('untrusted text', () => {
   it('has its terminal control characters escaped', () => {
     expect(printable('a\u001b[31mb\n\u202ec')).toBe(String.raw`a\u{1b}[31mb\u{a}\u{202e}c`);
