@@ -257,7 +257,9 @@ export class Term implements Leadership {
     });
     this.#abortWork(
       'ABORTED',
-      stopWork(`leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}`),
+      stopWork(
+        `leadership of election ${name} is about to be resigned, because this process is unhealthy: ${problem}`,
+      ),
     );
   }
 
@@ -286,10 +288,7 @@ export class Term implements Leadership {
     if (wasRequested) return;
     const { transferTo } = request;
     this.#emit({ type: 'resign-requested', election: this.name, transferTo });
-    this.#abortWork(
-      'ABORTED',
-      stopWork(`the leader of election ${this.name} was asked to resign`),
-    );
+    this.#abortWork('ABORTED', stopWork(`the leader of election ${this.name} was asked to resign`));
   }
 
   #abortWork(code: 'LOST' | 'ABORTED', why: Explanation): void {

@@ -66,7 +66,7 @@ test(
     expect(described.output).toMatch(/^When +every 1s$/m);
     expect(described.output).toMatch(/^Last run +failed: Error$/m);
     expect(described.output).toMatch(/^ +Process +a$/m);
-    const listed = await fixture().run('ls', '--kind', 'schedule');
+    const listed = await fixture().run('ls', '--kind', 'job');
     expect(listed.output).toMatch(/^failing +idle +\d\w* ago +failed +a +\d\w*$/m);
     const { output } = await fixture().run('ls', '--kind', 'schedule', '-o', 'json');
     const { items } = JSON.parse(output) as { items: { name: string }[] };
