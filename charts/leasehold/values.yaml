@@ -34,7 +34,7 @@ operator:
   # Namespaces to watch. Default: all.
   namespaces: []
   # Creates the Lease for the operator's own leader election. Set it to false with Argo CD, which never applies a
-  # Lease: `docs/operations/gitops.md`.
+  # Lease: `docs/operations/install.md#argo-cd-and-flux`.
   createLease: true
   # Labels the Pod of each elected leader, so that a Service can select it.
   leaderLabel: false
@@ -55,7 +55,7 @@ operator:
   # ServiceAccount.
   limitWrites: null
   # Regular expressions that extract the Pod name from the `holderIdentity` of other libraries' Leases:
-  # `docs/operations/other-leaders.md`.
+  # `docs/operations/recovery.md#leaders-of-other-libraries`.
   holderPatterns: []
   # Reports a lock's queue as stuck if it has not moved for this many TTLs. 0 disables the report.
   stuckAfter: 20
@@ -135,7 +135,7 @@ sidecar:
     # Adds the sidecar to Pods with the label `leasehold.dev/sidecar: 'true'`, in `operator.namespaces`:
     # `docs/guides/sidecar.md`. Needs Kubernetes 1.36.
     enabled: false
-  # Resources of the sidecar. A Pod can override those of an injected one with annotations: `docs/reference/labels.md`.
+  # Resources of the sidecar. A Pod can override those of an injected one with annotations: `docs/reference/formats.md`.
   # To remove a default, set its field, or all of `requests` or `limits`, to null.
   resources:
     requests:
@@ -221,7 +221,7 @@ networkPolicy:
 
 flowControl:
   # Gives the Lease requests of ServiceAccounts two API Priority and Fairness levels, so that other load does not
-  # delay renewals and handovers: `docs/operations/sizing.md`.
+  # delay renewals and handovers: `docs/operations/production.md#sizing`.
   enabled: false
   # Concurrency shares of each of these levels. By default, all other levels together have about 250.
   concurrencyShares: 20

@@ -85,7 +85,7 @@ func withParameter(key, value string) LockOption {
 }
 
 // Lock returns the exclusive lock with this name. Waiters get it in order of arrival, with
-// the exceptions under "Order" in docs/reference/locks.md.
+// the exceptions under "Order" in docs/guides/locks.md#locks.
 func (c *Client) Lock(name string, options ...LockOption) *Locker {
 	return &Locker{c, name, slices.Clone(options)}
 }

@@ -1,5 +1,5 @@
 # Adds `leasehold sidecar` to all workloads without the label leasehold.dev/sidecar: 'false', and its Role.
-# For the differences to `opt-in`, see docs/reference/sidecar.md.
+# For the differences to `opt-in`, see docs/guides/sidecar.md#sidecar.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -25,7 +25,7 @@ export const MENTIONS: readonly Mention[] = [
   // Images, archives, and the coordinates of Maven and pip.
   { files: TEXTS, prefix: /\bleasehold(?:-[a-z]+)?(?:[:-]|==)/ },
   { files: TEXTS, prefix: /(?:newTag: |charts\/leasehold --version )/ },
-  { files: ['docs/operations/gitops.md'], prefix: /targetRevision: / },
+  { files: ['docs/operations/install.md'], prefix: /targetRevision: / },
 ];
 
 /** Returns the text with this version at each mention, or undefined if the text has no mention. */

@@ -5,7 +5,7 @@ import { oneLine } from '../util/printable.ts';
 import type { EventLogger } from './log.ts';
 import { warnTo } from './warn.ts';
 
-const GUIDE = 'see docs/reference/api.md#signals';
+const GUIDE = 'see docs/reference/client.md#signals';
 
 /** Warns that `releaseOnSignals` has no effect, if this is a worker thread. Node sends signals only to the main thread. */
 export function warnInWorker(logger: EventLogger | undefined): void {

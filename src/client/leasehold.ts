@@ -96,7 +96,7 @@ export class Leasehold implements AsyncDisposable {
     return this.#lock(name, 'exclusive', options);
   }
 
-  /** Returns the read-write lock with this name. See `docs/guides/semaphore.md`. */
+  /** Returns the read-write lock with this name. See `docs/guides/locks.md#semaphores-and-read-write-locks`. */
   readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
     const read = this.#lock(name, 'shared', options);
     return this.#proxy.wrap(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
@@ -104,7 +104,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns an object that acquires all the named locks together, or none of them. Needs at least one name. The locks
-   * are the same as those of `lock(name)`. See `docs/guides/deadlocks.md`.
+   * are the same as those of `lock(name)`. See `docs/guides/locks.md#several-locks-and-deadlocks`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     // JavaScript may pass an iterator, which can be read only once.
@@ -114,7 +114,7 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/semaphore.md` shows
+   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/locks.md#semaphores-and-read-write-locks` shows
    * how to change it.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
@@ -145,32 +145,32 @@ export class Leasehold implements AsyncDisposable {
     return this.#core.serve(name, options, network);
   }
 
-  /** Returns the group with this name. No lock may have the same name. See `docs/guides/shards.md`. */
+  /** Returns the group with this name. No lock may have the same name. See `docs/guides/shards-and-counters.md`. */
   group(name: string): Group {
     return this.#proxy.wrap(this.#core.groups.group(name));
   }
 
   /**
    * Returns the shards with this name. Repeated calls with the same name return the same object. All processes must
-   * pass the same `count`; see `docs/guides/shards.md`.
+   * pass the same `count`; see `docs/guides/shards-and-counters.md`.
    */
   shards(name: string, options: ShardsOptions): Shards {
     return this.#proxy.wrap(this.#core.shards.shards(name, options), { endsWithClient: true });
   }
 
-  /** Returns the counter with this name. See `docs/guides/counter-latch-barrier.md`. */
+  /** Returns the counter with this name. See `docs/guides/shards-and-counters.md#counter-latch-and-barrier`. */
   counter(name: string): Counter {
     return this.#proxy.wrap(this.#core.shared.counter(name));
   }
 
-  /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/guides/counter-latch-barrier.md`. */
+  /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/guides/shards-and-counters.md#counter-latch-and-barrier`. */
   latch(name: string, options: LatchOptions): Latch {
     return this.#proxy.wrap(this.#core.shared.latch(name, options));
   }
 
   /**
    * Returns the cyclic barrier with this name. All processes must pass the same number of parties; see
-   * `docs/guides/counter-latch-barrier.md`.
+   * `docs/guides/shards-and-counters.md#counter-latch-and-barrier`.
    */
   barrier(name: string, options: BarrierOptions): Barrier {
     return this.#proxy.wrap(this.#core.shared.barrier(name, options));
@@ -178,7 +178,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns the election with this name. Repeated calls with the same name return the same object. Pass the options
-   * before this client becomes a candidate. Later calls must pass the same options, or none. See `docs/guides/election.md`.
+   * before this client becomes a candidate. Later calls must pass the same options, or none. See `docs/guides/elections.md`.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
    */
@@ -194,14 +194,14 @@ export class Leasehold implements AsyncDisposable {
   /**
    * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. The signal of each `run()`
    * callback aborts, and the callback keeps its lock until it returns. Resolves when everything is done, and never
-   * rejects. See `docs/reference/api.md`.
+   * rejects. See `docs/reference/client.md`.
    *
    * If a call has timed out behind a dead holder, `close()` also frees that lock for the next process. That takes up to
    * the holder's TTL and lock-delay, unless the process gets SIGTERM or SIGINT.
    *
    * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
    * that await `close()`. So exit the process only after `run()` has returned. The same applies to a listener that the
-   * callback triggers, such as one for `unhandledRejection`: see `docs/guides/consumers.md`.
+   * callback triggers, such as one for `unhandledRejection`: see `docs/guides/elections.md#run-a-consumer-in-the-leader`.
    */
   close(): Promise<void> {
     return this.closeBy('call');

@@ -61,13 +61,13 @@ export interface ConnectOptions {
   /**
    * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.
    * Failures are reported as event `api-trouble`. Lasting problems, such as a missing permission, fail earlier: see
-   * `docs/reference/configuration.md`.
+   * `docs/reference/client.md#configuration`.
    */
   readonly connectTimeout?: Duration;
   /**
    * Whether to call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon).
    * Afterwards the signal terminates the process. If the application has its own listener for SIGTERM or SIGINT, the
-   * application must exit the process. See `docs/reference/api.md`. The default is `false`.
+   * application must exit the process. See `docs/reference/client.md`. The default is `false`.
    *
    * With `'unless-handled'`, leasehold ignores any signal for which the application has a listener. The application
    * must then call `close()`.

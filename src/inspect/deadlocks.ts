@@ -10,7 +10,7 @@ import type { DeadlockMemberView, DeadlockView } from './views.ts';
 
 /**
  * The certainty levels of a deadlock, highest first. Each level lists the kinds of waits that are allowed in the
- * deadlock's cycle. See `docs/guides/deadlocks.md`.
+ * deadlock's cycle. See `docs/guides/locks.md#several-locks-and-deadlocks`.
  */
 const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
@@ -20,7 +20,7 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait[
 
 /**
  * Finds cycles of processes that wait for each other's locks, the most certain first. A cycle is omitted if one of its
- * waiters is already part of a reported cycle. See `docs/guides/deadlocks.md`.
+ * waiters is already part of a reported cycle. See `docs/guides/locks.md#several-locks-and-deadlocks`.
  */
 export function deadlocksIn(snapshot: Snapshot): DeadlockView[] {
   const liveLocks = snapshot.facts

@@ -30,7 +30,7 @@ export interface ManagedFields extends Wire<V1ManagedFieldsEntry> {
 
 export const LEASE_API_VERSION = 'coordination.k8s.io/v1';
 
-/** The labels and annotations of leasehold; see `docs/reference/labels.md`. */
+/** The labels and annotations of leasehold; see `docs/reference/formats.md`. */
 export const ROLE_LABEL = 'leasehold.dev/role';
 /** The annotation that stores a counter, latch or barrier, as `key=value` pairs separated by single spaces. */
 export const STATE_ANNOTATION = 'leasehold.dev/state';

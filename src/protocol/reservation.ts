@@ -1,4 +1,4 @@
-/** The format of a reservation: a hold whose session never expires. See `docs/protocol/reservations.md`. */
+/** The format of a reservation: a hold whose session never expires. See `docs/protocol/locks.md#reservations`. */
 import { invalid, unlessThrown } from '../util/errors.ts';
 import { objectOf } from '../util/json-fields.ts';
 import type { Entry } from './entry.ts';

@@ -17,7 +17,7 @@ export interface Status {
   readonly held: boolean;
   /**
    * The state as `leasehold ls` shows it. Examples are `held`, `reserved` or `free` for a lock, `led` for an election,
-   * `running`, `idle` or `paused` for a job, and `1 of 3 left` for a latch. See `docs/operations/cli.md`.
+   * `running`, `idle` or `paused` for a job, and `1 of 3 left` for a latch. See `docs/operations/inspect-and-repair.md`.
    */
   readonly state: string;
   /**

@@ -21,6 +21,6 @@ export function checkNameEnds(name: unknown): void {
     ? 'starts with a byte order mark'
     : 'ends with a line break';
   throw invalid(
-    `the name ${printable(JSON.stringify(name))} ${problem}: trim it. If the name is already in use, see docs/reference/locks.md#names`,
+    `the name ${printable(JSON.stringify(name))} ${problem}: trim it. If the name is already in use, see docs/guides/locks.md#names`,
   );
 }

@@ -1,4 +1,4 @@
-/** The versions of the tools that docs/design/reliability.md lists. `.ci/install` pins them. */
+/** The versions of the tools that docs/reference/support.md lists. `.ci/install` pins them. */
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';

@@ -38,7 +38,7 @@ const QUORUM_ERROR_MESSAGE =
   'The operation was unable to achieve a quorum during its retry window.';
 
 /**
- * The API of redlock on the locks of leasehold. See `docs/guides/redlock.md`.
+ * The API of redlock on the locks of leasehold. See `docs/guides/migrate.md#redlocks-api`.
  *
  * It emits `error` for each lock that it fails to acquire or loses. A listener is optional.
  *

@@ -4,7 +4,7 @@ import { MAX_TIMER_MS } from '../../util/duration.ts';
 export interface Settings {
   /** The fraction of the duration that is subtracted from `lock.expiration`. 0.01 by default. */
   readonly driftFactor?: number;
-  /** How often redlock would retry; 10 by default. 0 tries once, and -1 waits without limit. See `docs/guides/redlock.md`. */
+  /** How often redlock would retry; 10 by default. 0 tries once, and -1 waits without limit. See `docs/guides/migrate.md#redlocks-api`. */
   readonly retryCount?: number;
   /** Redlock's delay between retries in milliseconds; 200 by default. The adapter uses it to compute the timeout. */
   readonly retryDelay?: number;

@@ -18,7 +18,7 @@ export function checkNames(snapshot: Snapshot): Finding[] {
       level: 'warning',
       message: `these names differ only in invisible characters, so their users do not coordinate with each other: ${listed(texts, 5)}`,
       remedy:
-        'use the same name in all programs: a value from a Secret or a file often ends with a line break. Before you rename a job or a counter, see docs/reference/locks.md#names',
+        'use the same name in all programs: a value from a Secret or a file often ends with a line break. Before you rename a job or a counter, see docs/guides/locks.md#names',
       data: { names },
     },
   ];

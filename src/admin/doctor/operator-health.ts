@@ -42,7 +42,8 @@ export async function readMemoryProblem(
   if (pod === undefined) return undefined;
   return {
     cause: `its Pod ${pod} ran out of memory (OOMKilled)`,
-    remedy: 'raise the chart value operator.resources.limits.memory (docs/operations/sizing.md)',
+    remedy:
+      'raise the chart value operator.resources.limits.memory (docs/operations/production.md#sizing)',
   };
 }
 

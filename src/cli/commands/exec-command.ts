@@ -44,7 +44,7 @@ const CLOSE_AFTER_LOSS_MS = 2_000;
 const MANUAL = `
 Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
-came (exceptions: docs/reference/locks.md#order).
+came (exceptions: docs/guides/locks.md#order).
 A name can be any text of up to 1,024 characters.
 If the variable CI is neither empty nor 'false', it says for whom it waits.
 Behind a holder that seems dead, it always says how long the wait will take, and
@@ -70,7 +70,7 @@ When the lock is lost
   of the TTL, before anybody else can hold the lock. A watchdog process sends
   these signals, even if leasehold itself is killed, stopped or stalled.
   They reach its daemons too, but no process of another user (sudo).
-  docs/reference/processes.md#limits lists all such limits. On Windows the
+  docs/guides/exec.md#limits lists all such limits. On Windows the
   watchdog cannot work, so leasehold exec refuses to start: use WSL.
   With the default TTL, the command outlasts an outage of about 3 minutes.
 

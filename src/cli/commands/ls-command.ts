@@ -37,7 +37,7 @@ reachable, it forwards a port, which needs get and create on pods/portforward.
 first waits for what the second holds, and so on in a cycle.
 
 In a narrow terminal, long names are truncated and some columns are omitted;
--o wide shows everything. States: docs/operations/cli.md.
+-o wide shows everything. States: docs/operations/inspect-and-repair.md.
 JSON: docs/reference/cli-json.md.
 
 Examples

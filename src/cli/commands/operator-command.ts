@@ -28,7 +28,7 @@ Runs until INT or TERM. One of several replicas leads, by an election named
 leasehold-operator. The others watch, too, so that one of them continues at once
 when the leader ends.
 
-What it does (details: docs/operations/operator.md)
+What it does (details: docs/operations/recovery.md)
   reclaims   When the kubelet reports that a container has ended, the operator
              revokes the session of its process and grants its locks to the next
              waiters, without waiting for the ttl.

@@ -38,7 +38,7 @@ interface LateResponse {
 }
 
 /**
- * What one client knows about the API server. It has no I/O and no timers. See docs/protocol/connections.md.
+ * What one client knows about the API server. It has no I/O and no timers. See docs/protocol/outages.md#connections.
  *
  *     healthy --a probe fails or is overdue--> unavailable --any response--> healthy
  *     healthy, unavailable --two new connections, 2 s or more apart, and no quick response--> silent

@@ -5,7 +5,7 @@ const MIB = 2 ** 20;
 const RESERVED_BYTES = 128 * MIB;
 /** The minimum budget, so that a server with a very low memory limit still serves some clients. */
 const MIN_BUDGET_BYTES = 16 * MIB;
-/** Resident memory per connection and per holder or waiter, measured and rounded up. See `docs/operations/sizing.md`. */
+/** Resident memory per connection and per holder or waiter, measured and rounded up. See `docs/operations/production.md#sizing`. */
 const CONNECTION_BYTES = 75 * 1024;
 const ENTRY_BYTES = 1_250;
 /** Connections may use at most this share of the memory budget, which leaves room for locks. */

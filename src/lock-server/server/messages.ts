@@ -1,7 +1,7 @@
 import type { Mode } from '../../protocol/mode.ts';
 
 /**
- * The wire protocol between clients and lock servers: one JSON array per line. `docs/design/server-protocol.md` explains the
+ * The wire protocol between clients and lock servers: one JSON array per line. `docs/protocol/lock-server.md` explains the
  * order of messages. A message about one lock starts with its type, the partition number and the request id.
  */
 

@@ -102,7 +102,7 @@ export class Election {
    * await leasehold.election('controller').run(async ({ signal }) => {
    *   const consumer = createConsumer(); // a new one in each term
    *   try {
-   *     await consumer.start(); // if it blocks, see docs/guides/consumers.md
+   *     await consumer.start(); // if it blocks, see docs/guides/elections.md#run-a-consumer-in-the-leader
    *     await untilAborted(signal);
    *   } finally {
    *     await consumer.stop();

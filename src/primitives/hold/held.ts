@@ -39,7 +39,7 @@ export interface Held extends AsyncDisposable {
    * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST` if the lock was lost, `EXPIRED`
    * after `atMost`, `ABORTED` if the callback of `run` has thrown, or `CLOSED` if the client closes. After `CLOSED`,
    * the lock stays held until the work inside `run` has ended. After a shutdown signal, a lock of `acquire` waits for
-   * {@link Held.release}: see `docs/reference/api.md`.
+   * {@link Held.release}: see `docs/reference/client.md`.
    *
    * `aborted` and `throwIfAborted()` read the clock, as {@link Held.valid} does. A copy by `AbortSignal.any()` does not.
    */

@@ -1,4 +1,4 @@
-/** Which sessions a waiter observes, and from when. See "Who observes" in docs/protocol/death.md. */
+/** Which sessions a waiter observes, and from when. See "Who observes" in docs/protocol/sessions.md#death. */
 import type { Entry } from '../../protocol/entry.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 

@@ -77,7 +77,7 @@ export class Shards {
    * Makes this process a member, and calls `work` for each shard that the member owns. When `signal` aborts or the
    * client is closed, the member stops its work and hands its shards over. Then `run` resolves.
    *
-   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/guides/shards.md` says
+   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/guides/shards-and-counters.md` says
    * what happens if `work` returns earlier or throws.
    *
    * @example

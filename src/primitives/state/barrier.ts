@@ -77,7 +77,7 @@ export class Barrier {
 
   /**
    * Resets the barrier to the number of parties that this program declares. Waiting calls fail with `BROKEN`. See
-   * `docs/guides/counter-latch-barrier.md`.
+   * `docs/guides/shards-and-counters.md#counter-latch-and-barrier`.
    *
    * @throws LeaseholdError as {@link Counter.add}
    */

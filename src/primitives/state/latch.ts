@@ -84,7 +84,7 @@ export class Latch {
   }
 
   /**
-   * Closes the latch and resets it to the count that this program declares. See `docs/guides/counter-latch-barrier.md`.
+   * Closes the latch and resets it to the count that this program declares. See `docs/guides/shards-and-counters.md#counter-latch-and-barrier`.
    *
    * @throws LeaseholdError as {@link Latch.countDown}, except `STATE_DISAGREES`
    */

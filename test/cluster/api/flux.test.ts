@@ -49,7 +49,7 @@ test.each([true, false])(
     const election = leasehold.election('orders', { ttl: LONG_TTL });
     await election.acquire();
     const [, key = '', value = ''] =
-      /`(\S+\/ssa): (\w+)`/.exec(readPage('docs/operations/gitops.md')) ?? [];
+      /`(\S+\/ssa): (\w+)`/.exec(readPage('docs/operations/install.md')) ?? [];
     const annotations = {
       'kustomize.toolkit.fluxcd.io/prune': 'disabled',
       ...(isAnnotated && { [key]: value }),

@@ -31,7 +31,7 @@ interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Acquires locks through a sidecar, as programs in other languages do: see docs/reference/sidecar.md. */
+/** Acquires locks through a sidecar, as programs in other languages do: see docs/guides/sidecar.md. */
 export class SidecarLocks {
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true });

@@ -34,7 +34,7 @@ test('another chart can use the leasehold chart as an optional dependency', asyn
 
 test("another chart can add the sidecar to its Pods with the guide's templates", async () => {
   const [, spec = ''] =
-    /```text\n(initContainers:[^]*?)```/.exec(readPage('docs/reference/sidecar.md')) ?? [];
+    /```text\n(initContainers:[^]*?)```/.exec(readPage('docs/guides/sidecar.md')) ?? [];
   await mkdir(parent('templates'));
   await writeFile(
     parent('templates/pod.yaml'),

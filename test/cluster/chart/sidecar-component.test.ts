@@ -262,8 +262,8 @@ test('deploy/sidecar includes its RBAC objects, sets a non-root runAsUser, and d
   expect(sidecar?.env?.map(({ name }) => name)).not.toContain('LEASEHOLD_HOST_IP');
 });
 
-test('the Kustomization of docs/reference/sidecar.md is accepted by the API server', async () => {
-  const [kustomization = {}] = manifestsIn('docs/reference/sidecar.md');
+test('the Kustomization of docs/guides/sidecar.md is accepted by the API server', async () => {
+  const [kustomization = {}] = manifestsIn('docs/guides/sidecar.md');
   const built = await build({
     'kustomization.yaml': kustomization,
     'deployment.yaml': workload('Deployment', 'invoices', 'true'),

@@ -12,7 +12,7 @@ const fixture = useFixture();
 const JQ = installed('jq');
 const LIST = { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['list'] };
 
-const recipe = (text: string): string => codeBlockWith('docs/guides/reservation-recipes.md', text);
+const recipe = (text: string): string => codeBlockWith('docs/guides/reservations.md', text);
 
 /** Returns a runner with these scripts, which has only the permissions that the page names. */
 async function runnerWith(scripts: Readonly<Record<string, string>>): Promise<Runner> {

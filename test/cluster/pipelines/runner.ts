@@ -10,7 +10,7 @@ import type { useFixture } from '../../support/fixture.ts';
 
 export type Fixture = ReturnType<ReturnType<typeof useFixture>>;
 
-export const GUIDE = 'docs/guides/pipelines.md';
+export const GUIDE = 'docs/guides/exec.md';
 
 type Variables = Readonly<Record<string, string>>;
 

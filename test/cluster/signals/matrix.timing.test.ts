@@ -12,10 +12,7 @@ import {
 import { MATRIX_NEEDS, useMatrix } from '../../integration/signals/matrix.ts';
 import { needs } from '../../support/conditions.ts';
 
-const MANUAL = readFileSync(
-  join(import.meta.dirname, '../../../docs/reference/processes.md'),
-  'utf8',
-);
+const MANUAL = readFileSync(join(import.meta.dirname, '../../../docs/guides/exec.md'), 'utf8');
 
 /** Faults of process control need four or five values at once, which a pairwise sample finds only by luck. */
 const COMBINATIONS = [

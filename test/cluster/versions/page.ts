@@ -5,7 +5,7 @@ import type { Pair } from '../../../harness/cluster/version-pairs.ts';
 import type { Results } from './results.ts';
 import { SUITES } from './suites.ts';
 
-const path = join(import.meta.dirname, '../../../docs/design/reliability.md');
+const path = join(import.meta.dirname, '../../../docs/reference/support.md');
 const BEGIN = '<!-- begin: written by `npm run versions` -->';
 const END = '<!-- end: written by `npm run versions` -->';
 

@@ -11,7 +11,7 @@ const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <
        [--binary <f>]... [--no-record]
 
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
-and updates docs/design/reliability.md. Suites that have passed on a pair are left out until something has changed.
+and updates docs/reference/support.md. Suites that have passed on a pair are left out until something has changed.
 
   --suite <s>   run only this suite: ${SUITES.join(', ')}
   --jobs <n>    number of pairs tested in parallel (default: 2)

@@ -22,7 +22,7 @@ import { POLL_TIMEOUT_MS } from '../../../harness/util/durations.ts';
 import { installed, needs, REDIS } from '../../support/conditions.ts';
 import { ARGO_CD } from '../../support/tools.ts';
 
-export const MANUAL = 'docs/operations/gitops.md';
+export const MANUAL = 'docs/operations/install.md';
 /** Includes the start of a cluster and several syncs on a busy machine. */
 export const TIMEOUT_MS = 900_000;
 export const SYNCED = { sync: 'Synced', health: 'Healthy', outOfSync: [], conditions: [] };

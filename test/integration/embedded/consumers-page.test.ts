@@ -6,7 +6,7 @@ import { Program } from '../../../harness/process/program.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { DRAINING, drainingLeader, saveProgram } from '../../support/leader-program.ts';
 
-const GUIDE = 'docs/guides/consumers.md';
+const GUIDE = 'docs/guides/elections.md';
 
 const fixture = useFixture();
 const save = (name: string, code: string) => saveProgram(join(fixture().directory, name), code);
@@ -74,7 +74,10 @@ test('a worker of node:cluster that closes its election first can take a lock wh
 });
 
 test('each instance under its own leasehold dev leads', async () => {
-  const path = await save('leader.mjs', codeBlockWith('docs/guides/election.md', 'createConsumer'));
+  const path = await save(
+    'leader.mjs',
+    codeBlockWith('docs/guides/elections.md', 'createConsumer'),
+  );
   const variables = { TMPDIR: fixture().directory };
   const programs = [1, 2].map(() =>
     Program.start(['dev', '--', process.execPath, path], variables),

@@ -20,7 +20,7 @@ export type Cell = { readonly [D in Dimension]: (typeof DIMENSIONS)[D][number] }
 const NAMES = Object.keys(DIMENSIONS) as Dimension[];
 
 interface Limit {
-  /** The first words of the limit in docs/reference/processes.md. */
+  /** The first words of the limit in docs/guides/exec.md. */
   readonly title: string;
   readonly applies: (cell: Cell) => boolean;
   /** A cell in which the command outlives the lock. */

@@ -9,7 +9,7 @@ interface Sbom {
   readonly components: readonly { readonly name: string }[];
 }
 
-const PAGE = 'docs/reference/api.md';
+const PAGE = 'docs/reference/client.md';
 const HEADING = 'Bundled dependencies';
 
 /**

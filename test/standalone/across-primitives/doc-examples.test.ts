@@ -55,7 +55,7 @@ test('the token refresh of the manual spends its token once, although its proces
 test('the consumer of the manual retries its start while the source is occupied, also in a later term', async () => {
   const process = cluster.process('a');
   let source = 'occupied';
-  const outcome = run(codeBlockWith('docs/guides/consumers.md', 'attempt'), process, {
+  const outcome = run(codeBlockWith('docs/guides/elections.md', 'attempt'), process, {
     console: { error: () => undefined },
     setTimeout: (delay: number, _: null, { signal }: Leadership) => sleep(process, delay, signal),
     lead: ({ signal }: Leadership) => {
@@ -82,7 +82,7 @@ test.each([
   async (role, next) => {
     const start = async (name: string, label: string, age: string): Promise<TestProcess> => {
       const process = cluster.process(name);
-      void run(codeBlockWith('docs/reference/election.md', 'canary'), process, {
+      void run(codeBlockWith('docs/guides/elections.md', 'canary'), process, {
         readFile: () => label,
         lead: ({ signal }: Leadership) => untilAborted(signal),
       });

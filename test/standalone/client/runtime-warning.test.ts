@@ -16,5 +16,5 @@ test.each([
   [{ deno: '1.46.3' }, `Deno ${MIN_VERSIONS.deno} or later`],
 ])('the warning on %o and the manual both ask for %s', (versions, needed) => {
   expect(runtimeWarning(versions)).toContain(needed);
-  expect(readFileSync('docs/reference/api.md', 'utf8')).toContain(needed);
+  expect(readFileSync('docs/reference/client.md', 'utf8')).toContain(needed);
 });

@@ -1,5 +1,5 @@
 /**
- * Tests for the guarantees in docs/reference/locks.md. The tests run once for each combination of a backend and a locking API.
+ * Tests for the guarantees in docs/guides/locks.md. The tests run once for each combination of a backend and a locking API.
  * Each combination provides an {@link Environment}.
  */
 import { expect, it } from 'vitest';

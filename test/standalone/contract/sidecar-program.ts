@@ -14,7 +14,7 @@ interface HoldResponse {
   readonly heldFor: number;
 }
 
-/** Returns an entry point that takes the lock through the sidecar's HTTP API, as docs/reference/sidecar.md describes. */
+/** Returns an entry point that takes the lock through the sidecar's HTTP API, as docs/guides/sidecar.md describes. */
 export function throughSidecar(prefix: string): EntryPoint {
   return (leasehold, clock) => {
     const sidecar = new Sidecar(leasehold);

@@ -6,7 +6,7 @@ import { untilAborted } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { pause } from '../../../src/util/clock.ts';
 
-const GUIDE = 'docs/guides/consumers.md';
+const GUIDE = 'docs/guides/elections.md';
 const AWAIT = 'await consumer.start()';
 const RACE = 'Promise.race';
 

@@ -51,7 +51,7 @@ describe('the auth-provider oidc', () => {
     expect(await access.authorization(true)).toBe(`Bearer ${idToken(2201)}`);
   });
 
-  // If an update of client-node makes this test fail, check the limitation in docs/reference/configuration.md.
+  // If an update of client-node makes this test fail, check the limitation in docs/reference/client.md.
   it('cannot renew an expired id-token, because client-node fails before it contacts the issuer', async () => {
     const { choice, requests } = await loggedIn(idToken(2000));
     await expect(kubeconfigAccess(choice, clock)).rejects.toThrow(

@@ -19,7 +19,7 @@ function expectBetween(value: number, min: number, max: number): void {
   expect(value).toBeLessThanOrEqual(max);
 }
 
-// These are the times in docs/guides/lock-server.md and docs/operations/control-plane.md. The delays place the failure at
+// These are the times in docs/guides/lock-server.md and docs/operations/production.md. The delays place the failure at
 // different points between two heartbeats.
 describe.each([9_000, 12_000, 14_900, 15_100])(
   'a failure %i ms after a lock server granted a lock',
@@ -93,7 +93,7 @@ describe.each([9_000, 12_000, 14_900, 15_100])(
   },
 );
 
-// This is the table "The TTL of a lock server" in docs/operations/control-plane.md, in seconds.
+// This is the table "The TTL of a lock server" in docs/operations/production.md, in seconds.
 describe.each([
   { ttl: 15, outage: 6.5, server: 17, client: 51, both: 65 },
   { ttl: 60, outage: 42, server: 66, client: 210, both: 270 },

@@ -14,7 +14,7 @@ function gpus(process: VirtualProcess, permits: number): Semaphore {
   return process.locks.semaphore('gpus', permits);
 }
 
-// These tests follow "Change the number" in docs/guides/semaphore.md.
+// These tests follow "Change the number" in docs/guides/locks.md.
 describe.each([
   [4, 6],
   [6, 4],

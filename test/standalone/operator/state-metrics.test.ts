@@ -193,7 +193,7 @@ it('the metrics of work queues and reconciles count a failure and its retry, by 
   );
 });
 
-it('docs/reference/metrics.md lists exactly the metrics and labels of the operator, lock servers and sidecars', () => {
+it('docs/reference/telemetry.md lists exactly the metrics and labels of the operator, lock servers and sidecars', () => {
   const metrics = new Metrics(leader.host);
   metrics.observe(leader.operator);
   const described = [metrics, new ServerMetrics('orders'), new SidecarMetrics(0)].flatMap(
@@ -203,7 +203,7 @@ it('docs/reference/metrics.md lists exactly the metrics and labels of the operat
         return labelNames.length === 0 ? name : `${name} (${labelNames.join(', ')})`;
       }),
   );
-  const documented = readPage('docs/reference/metrics.md').matchAll(
+  const documented = readPage('docs/reference/telemetry.md').matchAll(
     /^\| `((?:leasehold|workqueue|controller_runtime)_\w+)`( \(.*?\))? +\|/gm,
   );
   expect([...documented].map(([, name = '', labels = '']) => name + labels).toSorted()).toEqual(

@@ -25,12 +25,12 @@ interface Row {
   readonly crash: readonly [number, number];
 }
 
-/** The rows of the table in docs/operations/control-plane.md, with times in milliseconds. */
+/** The rows of the table in docs/operations/production.md, with times in milliseconds. */
 const rows: readonly Row[] = tableOf(
-  readFileSync(new URL('../../../docs/operations/control-plane.md', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../../docs/operations/production.md', import.meta.url), 'utf8'),
 );
 
-describe('the TTL table in docs/operations/control-plane.md', () => {
+describe('the TTL table in docs/operations/production.md', () => {
   it('has a row for each expected TTL', () => {
     expect(rows.map(({ ttl }) => ttl / 1_000)).toEqual([2, 5, 10, 15, 30, 60, 300]);
   });

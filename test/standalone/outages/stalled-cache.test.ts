@@ -1,4 +1,4 @@
-/** Checks the figures of "A stalled watch cache" in docs/operations/control-plane.md. */
+/** Checks the figures of "A stalled watch cache" in docs/operations/production.md. */
 import { describe, expect, it } from 'vitest';
 import { CacheStall } from '../sim/world/cache-stall.ts';
 import { MINUTE } from '../support/world/helpers.ts';

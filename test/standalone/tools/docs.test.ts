@@ -41,7 +41,7 @@ describe('the docs', () => {
       ...readPage(`src/${file}.ts`).matchAll(/'(?!CronJob')((?:[A-Z][a-z]+){2,})'/g),
     ]);
     const documented = [
-      ...rows('docs/operations/operator.md', 'reason').map(([, cell]) => cell),
+      ...rows('docs/operations/recovery.md', 'reason').map(([, cell]) => cell),
       ...rows('docs/operations/troubleshooting.md', 'problem').map(([, , cell]) => cell),
     ].flatMap((cell) => cell?.match(/(?<=`)[A-Z]\w+(?=`)/g) ?? []);
     expect(new Set(documented)).toEqual(
@@ -67,7 +67,7 @@ describe('the docs', () => {
         /\b(?:(?:holder|queue|release|applied|party)\.leasehold\.dev\/|(?:schedule\.|(?<!\.))leasehold\.dev\/[a-z][a-z-]*)/g,
       ) ?? [];
     const used = globSync(['src/**/*.ts', '{charts,deploy}/**/*.{yaml,tpl}']).flatMap(keysIn);
-    expect(new Set(keysIn('docs/reference/labels.md'))).toEqual(new Set(used));
+    expect(new Set(keysIn('docs/reference/formats.md'))).toEqual(new Set(used));
   });
 
   it('list every rule of the admission policies in deploy/guard', () => {
@@ -81,7 +81,9 @@ describe('the docs', () => {
 
   it('list only exit codes that exist', () => {
     const known = new Set<number>([0, ...Object.values(EXIT)]);
-    const documented = rows('docs/operations/cli.md', 'code').map(([, code]) => code);
+    const documented = rows('docs/operations/inspect-and-repair.md', 'code').map(
+      ([, code]) => code,
+    );
     expect(documented.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
   });
 });

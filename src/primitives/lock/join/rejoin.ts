@@ -19,7 +19,7 @@ export interface Rejoined {
 
 /**
  * Joins the queue in the write that releases the lock, for the next caller of this process. See "Rejoin" in
- * docs/protocol/busy-locks.md.
+ * docs/protocol/locks.md#busy-locks.
  */
 export class Rejoin {
   readonly #target: LockTarget;

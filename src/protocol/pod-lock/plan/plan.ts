@@ -24,7 +24,7 @@ export interface Plan {
   readonly requeueAt: number;
 }
 
-/** Decides what the operator does next for the Pods of one lock. It is pure. See docs/protocol/pod-locks.md. */
+/** Decides what the operator does next for the Pods of one lock. It is pure. See docs/protocol/operator.md#pod-locks. */
 export function plan(facts: Facts): Plan {
   const { record, jobLocks } = facts;
   const draft = new Draft(facts);

@@ -25,7 +25,7 @@ const frequentJob = drivers.job({ every: TICK });
 const RARE = { cron: '17,37,57 * * * *' };
 
 export function faultTable(ttl: number, waiterTtl = ttl): [string, drivers.Driver, Promises][] {
-  // The bounds of docs/protocol/progress.md and death.md. The other rows follow the guide of their primitive.
+  // The bounds of docs/protocol/outages.md and death.md. The other rows follow the guide of their primitive.
   const lock: Promises = {
     death: { within: ttl + 8 * SECOND, firstRun: /TIMEOUT.*seems dead/ },
     provenDeath: { within: 3 * SECOND },
@@ -54,7 +54,7 @@ export function faultTable(ttl: number, waiterTtl = ttl): [string, drivers.Drive
     shutdown: { ...nextTick, holderEvent: 'run-failed' },
     failover: nextTick,
   };
-  // See "The TTL of a lock server" in docs/operations/control-plane.md.
+  // See "The TTL of a lock server" in docs/operations/production.md.
   const [serverLost, clientLost, bothLost] =
     ttl === LONG_TTL
       ? [5.5 * MINUTE, 17 * MINUTE, 21 * MINUTE]

@@ -4,7 +4,7 @@ import { Violation } from './violation.ts';
 export const WINDOW_MS = 5_000;
 /** How long a process may take to notice that the API server does not respond. */
 export const DETECTION_MS = 3_000;
-/** A slow response delays that for this long. See `docs/protocol/progress.md`. */
+/** A slow response delays that for this long. See `docs/protocol/outages.md`. */
 export const LATENCY_WINDOW_MS = 30_000;
 const MAX_DETECTION_MS = 17_500;
 
@@ -23,7 +23,7 @@ export interface Usage {
   readonly 'requests in an outage': number;
 }
 
-/** The budget of a process: a fixed part, and a part for each unit of demand. `docs/protocol/progress.md` has the same table. */
+/** The budget of a process: a fixed part, and a part for each unit of demand. `docs/protocol/outages.md` has the same table. */
 const BUDGET: Readonly<Record<keyof Usage, { readonly base: number; readonly each: number }>> = {
   timers: { base: 40, each: 12 },
   'pending operations': { base: 20, each: 8 },

@@ -4,7 +4,7 @@ import { settle } from '../../../../src/protocol/settle.ts';
 import { Observation } from '../../../../src/util/observation.ts';
 import { Violation } from './violation.ts';
 
-/** The bounds that apply once the faults have ended, in ms. `docs/protocol/progress.md` states them. */
+/** The bounds that apply once the faults have ended, in ms. `docs/protocol/outages.md` states them. */
 export interface ProgressBounds {
   /** How long a lock may have a waiter but no live holder, without interruption. */
   readonly idleMs: number;

@@ -13,10 +13,14 @@ const OVERVIEW = /^## (?:One lock, step by step|All rules)\n(?:(?!## ).*\n)*/gm;
 /** Neither does a page's title with its introduction, if the first section follows directly. */
 const INTRODUCTION = /^# .+\n\n.+\n\n(?=## )/;
 
+/** Mutants quote these pages too, but not each of their sections needs one. */
+const QUOTED_ONLY = ['docs/protocol/lock-server.md', 'docs/reference/formats.md'];
+
 const protocol = ['docs/protocol.md', ...globSync('docs/protocol/*.md')]
+  .filter((page) => !QUOTED_ONLY.includes(page))
   .map((page) => readFileSync(page, 'utf8').replace(OVERVIEW, '').replace(INTRODUCTION, ''))
   .join('\n');
-const pages = words(protocol + readFileSync('docs/design/server-protocol.md', 'utf8'));
+const pages = words(protocol + QUOTED_ONLY.map((page) => readFileSync(page, 'utf8')).join('\n'));
 const quotes = MUTANTS.flatMap(({ name, rule }) =>
   rule.split(' / ').map((quote) => ({ name, quote })),
 );

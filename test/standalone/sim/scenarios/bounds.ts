@@ -1,4 +1,4 @@
-/** The bounds of `docs/protocol/progress.md`, in ms. */
+/** The bounds of `docs/protocol/outages.md`, in ms. */
 import type { ProgressBounds } from '../invariants/progress.ts';
 import type { World, WorldOptions } from '../world/world.ts';
 

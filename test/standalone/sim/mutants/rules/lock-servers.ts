@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-/** The mutants for lock servers. Their `rule` texts quote docs/design/server-protocol.md. */
+/** The mutants for lock servers. Their `rule` texts quote docs/protocol/lock-server.md. */
 export const lockServers: Rules = {
   'server-speaks-without-its-lock': {
     rule: 'Right before it sends anything, a server checks that its hold of the partition is valid',

@@ -337,7 +337,7 @@ export const operator: Rules = {
     shownBy: { test: 'test/standalone/operator/lost-node.test.ts' },
   },
   'lost-node-needs-no-taint': {
-    rule: 'its [node is out of service](pod-locks.md)',
+    rule: 'node is out of service',
     without: 'A process on a node that is only cut off loses its locks while it relies on them.',
     file: 'src/operator/controllers/lost-nodes/lost-node-controller.ts',
     find: 'if (node?.isOutOfService) {',
