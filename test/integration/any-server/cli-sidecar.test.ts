@@ -9,7 +9,6 @@ import { readPage } from '../../../harness/docs/tables.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { client, type Client } from '../../../harness/cluster/helpers.ts';
-import { processWarnings } from '../../standalone/support/diagnostics.ts';
 import { withLongId } from '../../standalone/support/world/sidecars.ts';
 
 const fixture = useSharedFixture();
@@ -157,6 +156,8 @@ test('a lock acquired with atLeast stays unavailable after its holder has releas
 
 describe('control characters in names and errors are escaped', () => {
   const raw = 'import \u001b[31mfailed\nleasehold: forged';
+  /** `exec` refuses a name with a line break. */
+  const coloured = 'import \u001b[31mfailed';
 
   test('in the log of the sidecar', async () => {
     await send('POST /jobs/escaped?id=escaped&every=1h&atMost=10m');
@@ -166,12 +167,11 @@ describe('control characters in names and errors are escaped', () => {
   });
 
   test.each([
-    ['a taken lock', ['--try', raw]],
-    ['a timeout', ['--timeout', '1s', raw]],
+    ['a taken lock', ['--try', coloured]],
+    ['a timeout', ['--timeout', '1s', coloured]],
     ['an invalid option', ['--metadata', raw, 'x']],
   ])('in the error of exec for %s', async (_, words) => {
-    processWarnings(); // The line break in the name causes one.
-    await using held = await node.leasehold.lock(raw).acquire();
+    await using held = await node.leasehold.lock(coloured).acquire();
     const { errors } = await fixture().run('exec', ...words, '--', 'true');
     expect(held.valid).toBe(true);
     expect(errors).toContain(String.raw`import \u{1b}[31mfailed`);
