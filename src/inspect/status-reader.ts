@@ -274,7 +274,8 @@ function statusFields(view: View) {
       };
     }
     case 'Schedule': {
-      const [state, { run }] = [scheduleState(view), view];
+      const { run } = view;
+      const state = scheduleState(view);
       if (!run) return { state };
       const { process, pod, session, began: since, fence } = run;
       const remainingSeconds = run.sessionRemainingSeconds;

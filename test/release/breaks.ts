@@ -162,7 +162,15 @@ export const BREAKS: readonly Break[] = [
   { step: '`deploy/limit-writes` is part of `deploy`.' },
 
   // Diagnosis
-  { step: '`status().state` is the word that `ls` shows.' },
+  {
+    step: '`status().state` is the word that `ls` shows.',
+    compare: [
+      {
+        programs: /^methods: a job$/,
+        facts: /status is ."state":"(idle".* falls|paused".* rises)/,
+      },
+    ],
+  },
 ];
 
 /** Returns the findings of a compatibility test that no break explains. */

@@ -54,7 +54,7 @@ export function skippedDelayWarning(lockDelaySeconds: number): string {
   return `This skips the holder's lockDelay of ${durationText(lockDelaySeconds)}: requests that it has already sent may take effect while the next holder works.`;
 }
 
-export interface HoldingPod {
+interface HoldingPod {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;

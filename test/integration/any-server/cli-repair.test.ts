@@ -37,6 +37,15 @@ describe('leasehold release', () => {
     },
   );
 
+  test('--force warns that it skips the lockDelay', async () => {
+    const { leasehold } = await client(fixture().cluster, fixture().namespace);
+    const held = await leasehold.lock('delayed', { lockDelay: '10m' }).acquire();
+    const { output } = await fixture().run('release', 'delayed', '--force', '--dry-run');
+    expect(output).toContain("This skips the holder's lockDelay of 10m");
+    await held.release();
+    await leasehold.close();
+  });
+
   test('--ask notifies the holder, which prints the request and keeps running', async () => {
     const program = await holder('asked-for', '--metadata', 'why=a report');
     const words = ['release', 'asked-for', '--ask', '--reason', 'a deployment waits', '--yes'];
