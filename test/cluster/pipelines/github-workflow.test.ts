@@ -9,7 +9,7 @@ import { useFixture } from '../../support/fixture.ts';
 import { GITHUB, type Step } from './ci-systems.ts';
 import { Job } from './job.ts';
 import { packInto } from './package.ts';
-import { GUIDE } from './runner.ts';
+import { RESERVATIONS } from './runner.ts';
 import { completeHook, installChart, untilHook } from './web-chart.ts';
 
 type Variables = Record<string, string>;
@@ -24,7 +24,7 @@ interface Workflow {
 }
 
 const fixture = useFixture();
-const { deploy } = (load(codeBlockWith(GUIDE, 'runs-on:')) as Workflow).jobs;
+const { deploy } = (load(codeBlockWith(RESERVATIONS, 'runs-on:')) as Workflow).jobs;
 const NEXT_RUN = 'leasehold exec prod -- helm status web -o json';
 
 /** Runs the steps before `Reserve`. The test's own leasehold and kubeconfig are hidden from the workflow. */

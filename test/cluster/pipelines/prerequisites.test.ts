@@ -5,7 +5,7 @@ import { applicationRules } from '../../../harness/cluster/application.ts';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { packInto } from './package.ts';
-import { GUIDE, createRunner, guideCommand } from './runner.ts';
+import { GUIDE, createRunner, reservationCommand } from './runner.ts';
 
 const fixture = useFixture();
 
@@ -26,7 +26,7 @@ test('the Role for Leases permits a reservation, and describe also needs list', 
   const role = { KUBECONFIG: await fixture().user('role', applicationRules()) };
   const withList = { KUBECONFIG: await fixture().user('list', [...applicationRules(), list]) };
   const line = (verb: string): string =>
-    `${guideCommand(`kubectl leasehold ${verb}`).replace('kubectl ', '')} -n ${fixture().namespace}`;
+    `${reservationCommand(`kubectl leasehold ${verb}`).replace('kubectl ', '')} -n ${fixture().namespace}`;
 
   await runner.run(line('reserve'), role);
   expect(await runner.start(line('describe'), role).finished).toMatchObject({ code: 77 });

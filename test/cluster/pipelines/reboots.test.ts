@@ -3,11 +3,11 @@ import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { eventually, type Program } from '../../../harness/process/program.ts';
 import { useFixture } from '../../support/fixture.ts';
-import { GUIDE, createRunner, type Runner } from './runner.ts';
+import { RESERVATIONS, createRunner, type Runner } from './runner.ts';
 
 const fixture = useFixture();
-const SHUTDOWN = codeBlockWith(GUIDE, 'kubectl drain');
-const BOOT = codeBlockWith(GUIDE, 'kubectl uncordon "${NODE:?}"');
+const SHUTDOWN = codeBlockWith(RESERVATIONS, 'kubectl drain');
+const BOOT = codeBlockWith(RESERVATIONS, 'kubectl uncordon "${NODE:?}"');
 /** The PATH has only the test's tools, so that the guide's script cannot reboot the machine that runs the test. */
 const FAKE_REBOOT = 'PATH=$HOME/bin; reboot() { echo down; kill -KILL $$; }';
 

@@ -6,13 +6,13 @@ import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import type { Program } from '../../../harness/process/program.ts';
 import { installed, needs } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
-import { createRunner, type Runner } from './runner.ts';
+import { RESERVATIONS, createRunner, type Runner } from './runner.ts';
 
 const fixture = useFixture();
 const JQ = installed('jq');
 const LIST = { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['list'] };
 
-const recipe = (text: string): string => codeBlockWith('docs/guides/reservations.md', text);
+const recipe = (text: string): string => codeBlockWith(RESERVATIONS, text);
 
 /** Returns a runner with these scripts, which has only the permissions that the page names. */
 async function runnerWith(scripts: Readonly<Record<string, string>>): Promise<Runner> {

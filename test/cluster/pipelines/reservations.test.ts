@@ -4,14 +4,14 @@ import { useFixture } from '../../support/fixture.ts';
 import { GITHUB, GITLAB_KUBERNETES, JENKINS, type CiSystem } from './ci-systems.ts';
 import { installFakeHelm } from './fake-helm.ts';
 import { Job } from './job.ts';
-import { createRunner, guideCommand } from './runner.ts';
+import { createRunner, reservationCommand } from './runner.ts';
 
 const fixture = useFixture();
 
 test('a pipeline keeps its reservation while the API server stalls, and the next run follows it', async () => {
   const runner = await createRunner(fixture(), {});
-  await runner.write('first.sh', guideCommand('leasehold reserve prod'));
-  await runner.write('last.sh', guideCommand('leasehold unreserve prod'));
+  await runner.write('first.sh', reservationCommand('leasehold reserve prod'));
+  await runner.write('last.sh', reservationCommand('leasehold unreserve prod'));
   const token = await runner.run('env RUN_ID=1 sh first.sh');
   const next = runner.start('env RUN_ID=2 sh first.sh');
   await next.printedToStderr(/reservation of run-1/);
@@ -34,7 +34,7 @@ describe.each([
     const job = new Job(runner, { RUN_ID: '1' });
     // The test's directory replaces /tmp, so that tests share no file lock.
     const start = (script: string) => system.start(job, script.replace('/tmp/', './'));
-    const first = await start(guideCommand('leasehold reserve prod'));
+    const first = await start(reservationCommand('leasehold reserve prod'));
     expect(await first.program.finished).toMatchObject({ code: 0 });
     const step = await start(toolStep);
     const next = await helm.queueNextRun('prod');
@@ -43,14 +43,14 @@ describe.each([
   }
 
   test('a plain unreserve passes the lock on while the tool runs', async () => {
-    const { next } = await cancelReservedRun('helm', guideCommand('leasehold unreserve prod'));
+    const { next } = await cancelReservedRun('helm', reservationCommand('leasehold unreserve prod'));
     expect(await next.finished).toMatchObject({ output: 'alive\nnext\n' });
   });
 
   test('with flock, unreserve waits until the tool has exited', async () => {
     const { helm, next, last, job } = await cancelReservedRun(
-      guideCommand('flock \\S+ helm'),
-      guideCommand('flock \\S+ leasehold'),
+      reservationCommand('flock \\S+ helm'),
+      reservationCommand('flock \\S+ leasehold'),
     );
     await job.untilBlockedOnFileLock();
     expect(isAlive(await helm.started())).toBe(true);

@@ -11,6 +11,7 @@ import type { useFixture } from '../../support/fixture.ts';
 export type Fixture = ReturnType<ReturnType<typeof useFixture>>;
 
 export const GUIDE = 'docs/guides/exec.md';
+export const RESERVATIONS = 'docs/guides/reservations.md';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -30,6 +31,10 @@ export interface Runner {
 
 export function guideCommand(start: string): string {
   return commandOn(GUIDE, start);
+}
+
+export function reservationCommand(start: string): string {
+  return commandOn(RESERVATIONS, start);
 }
 
 /** Returns a `leasehold exec` command as the guide's table writes it for a CI system. */

@@ -8,7 +8,7 @@ import { useDirectory } from '../../support/directory.ts';
 import { ACTIONLINT } from '../../support/tools.ts';
 
 const directory = useDirectory();
-const WORKFLOW = codeBlockWith('docs/guides/exec.md', 'runs-on:');
+const WORKFLOW = codeBlockWith('docs/guides/reservations.md', 'runs-on:');
 
 async function lint(workflow: string): Promise<Finished> {
   const file = directory('deploy.yaml');
