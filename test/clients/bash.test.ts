@@ -189,7 +189,9 @@ it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
 
 it('a script with the curl lines of the guide or of --help stops if it does not get the lock', async () => {
   const { output: help } = await Program.start(['sidecar', '--help'], {}).finished;
-  const guide = readPage('docs/guides/sidecar.md').replaceAll(/^\$ /gm, '');
+  const sections = readPage('docs/guides/sidecar.md').split(/^## /m);
+  const section = sections.find((text) => text.startsWith('Take a lock')) ?? '';
+  const guide = section.replaceAll(/^\$ /gm, '');
   for (const text of [help, guide]) {
     const lines = text.match(/^ *(lock=|id=|curl --)(?!.*wait=0).*/gm) ?? [];
     const script = `${lines.join('\n').replace('localhost:7117', sidecar.url)}\necho; echo done`;
