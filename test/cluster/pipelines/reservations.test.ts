@@ -43,7 +43,10 @@ describe.each([
   }
 
   test('a plain unreserve passes the lock on while the tool runs', async () => {
-    const { next } = await cancelReservedRun('helm', reservationCommand('leasehold unreserve prod'));
+    const { next } = await cancelReservedRun(
+      'helm',
+      reservationCommand('leasehold unreserve prod'),
+    );
     expect(await next.finished).toMatchObject({ output: 'alive\nnext\n' });
   });
 
