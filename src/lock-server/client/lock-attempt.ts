@@ -88,16 +88,16 @@ export class LockAttempt extends ProcessHold {
   }
 
   get valid(): boolean {
-    return this.state === 'holds' && this.#partition.isValid;
+    return this.state === 'holds' && this.#partition.validity.isValid;
   }
 
   get validUntil(): number {
-    return this.#partition.validUntil;
+    return this.#partition.validity.validUntil;
   }
 
   get takeoverAt(): number {
     // In any other state, the server has already taken the lock.
-    return this.state === 'stops' ? this.#partition.takeoverAt : -Infinity;
+    return this.state === 'stops' ? this.#partition.validity.takeoverAt : -Infinity;
   }
 
   get claim(): WireClaim {

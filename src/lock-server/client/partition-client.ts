@@ -3,19 +3,16 @@ import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/err
 import { describeLocalHold } from '../../primitives/hold/process-hold.ts';
 import type { Held, Hold } from '../../primitives/hold/held.ts';
 import type { Caller, CancelWait } from '../../primitives/hold/backend.ts';
-import { HELLO_CHUNK_LENGTH, MAX_LOCKS_PER_CLIENT, type WireClaim } from '../server/messages.ts';
+import { MAX_LOCKS_PER_CLIENT } from '../server/messages.ts';
 import { GracePeriods } from './grace-periods.ts';
+import { sendHello } from './hello.ts';
 import { QueuedAttempts } from './queued-attempts.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { Service } from './service.ts';
+import { Validity } from './validity.ts';
 import { LockAttempt, type ResolveAttempt, type LockSpec } from './lock-attempt.ts';
 import type { PartitionResponse } from '../server/decode.ts';
 
-/**
- * A server response keeps the client's locks valid for this fraction of the TTL. The time counts from when the client
- * sent the request.
- */
-const VALIDITY_FRACTION = 0.8;
 /** `tryAcquire()` fails if the server that owns the lock's partition is not reached within this time. */
 const TRY_TIMEOUT_MS = 5_000;
 
@@ -28,13 +25,13 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const REBUILD_MAP_AFTER = 64;
 
 /**
- * Tracks the locks that this process holds or waits for in one partition, and how long the held locks stay valid.
- * Whenever this client attaches to the server that owns the partition, it sends a `hello` message that lists all those
- * locks.
+ * Tracks the locks that this process holds or waits for in one partition. Whenever this client attaches to the server
+ * that owns the partition, it sends a `hello` message that lists all those locks.
  */
 export class PartitionClient {
   readonly number: number;
   readonly service: Service;
+  readonly validity: Validity;
   /** The connection to the server that owns the partition, if one does. */
   connection: ServerConnection | undefined;
   /**
@@ -60,20 +57,19 @@ export class PartitionClient {
    * message lists the client's locks, and the server releases every lock that is not listed.
    */
   #omitted: readonly LockAttempt[] = [];
-  #validUntil = -Infinity;
-  /** The earliest time at which a server may expire the locks that this client holds. */
-  #expiresAt = -Infinity;
-  #hasExpiryTimer = false;
   /** Whether a hold has expired since the last confirmation. In an outage, that precedes the loss of the session. */
   #hasHoldExpired = false;
   #isClosing = false;
-  #cancelExpiryTimer: () => void = () => undefined;
   #cancelReleaseTimeout: (() => void) | undefined;
 
   constructor(service: Service, number: number) {
     this.service = service;
     this.number = number;
     this.#gracePeriods = new GracePeriods(this.clock);
+    this.validity = new Validity(service, {
+      exist: () => [...this.#inState('holds')].length > 0,
+      expire: () => this.#expire(),
+    });
   }
 
   get clock(): Clock {
@@ -100,29 +96,6 @@ export class PartitionClient {
       return Math.max(caller.since, this.#detachedAt);
     }
     return undefined;
-  }
-
-  /**
-   * Until when this process may rely on the held locks, by its own clock. Each confirmation from the server extends
-   * this time, but never beyond the validity of the session.
-   */
-  get validUntil(): number {
-    return Math.min(this.#validUntil, this.service.sessionValidUntil);
-  }
-
-  /** The earliest time at which a server may grant the held locks to another client. */
-  get takeoverAt(): number {
-    return Math.min(this.#expiresAt, this.service.sessionTakeoverAt);
-  }
-
-  /**
-   * Whether the held locks are still valid. It reads the clock on each call, because the expiry timer does not fire
-   * while the process is stalled.
-   */
-  get isValid(): boolean {
-    if (this.clock.now() < this.validUntil) return true;
-    this.#expire();
-    return false;
   }
 
   /** Requests a lock. The returned function cancels the request. */
@@ -179,7 +152,7 @@ export class PartitionClient {
   attach(connection: ServerConnection, epoch: number): void {
     // Ignore a delayed ownership message from a server that owned the partition earlier.
     if ((this.connection ?? this.#pendingConnection) && epoch < this.#epoch) return;
-    if (this.clock.now() >= this.validUntil) this.#expire();
+    this.validity.expireIfOverdue();
     this.#epoch = epoch;
     // This process has lost a lock, and the work that used the lock is still stopping. Postpone the `hello` message,
     // which lists this client's locks, because no list would be correct yet. Omitting the lost lock would make the
@@ -218,11 +191,10 @@ export class PartitionClient {
     if (!this.connection || epoch !== this.#epoch || !this.#isHelloAcked) return;
     // Expire overdue locks first. A late response must not revive them, even if it arrives before the expiry timer
     // fires.
-    if (this.clock.now() >= this.validUntil) this.#expire();
+    this.validity.expireIfOverdue();
     this.#hasHoldExpired = false;
-    this.#validUntil = Math.max(this.#validUntil, sentAt + VALIDITY_FRACTION * this.connection.ttl);
-    this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.connection.ttl);
-    if (this.clock.now() >= this.validUntil) return;
+    this.validity.extend(sentAt, this.connection.ttl);
+    if (this.clock.now() >= this.validity.validUntil) return;
     for (const attempt of this.#attempts.values())
       if (attempt.state === 'granted') this.#deliverGrant(attempt);
   }
@@ -322,7 +294,7 @@ export class PartitionClient {
    * @returns resolves when the grace periods of the lost locks have ended
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
-    this.#validUntil = -Infinity;
+    this.validity.end();
     this.#hasHoldExpired = false;
     this.#pendingConnection = undefined;
     for (const attempt of this.#inState('holds')) this.#abortHold(attempt, reason);
@@ -384,7 +356,7 @@ export class PartitionClient {
     // Detach now, so that a late close event of the connection cannot start another timer.
     this.connection = undefined;
     this.#pendingConnection = undefined;
-    this.#cancelExpiryTimer();
+    this.validity.stop();
     this.#cancelReleaseTimeout?.();
     // Stop waiting for the server to confirm pending lock releases, because no response can arrive any more.
     for (const attempt of this.#inState('leaves')) this.#finish(attempt, false);
@@ -446,10 +418,7 @@ export class PartitionClient {
     connection?.send(['free', this.number, attempt.number]);
   }
 
-  /**
-   * Sends the `hello` message, which lists all held and awaited locks, to the partition's owner. A long message is
-   * split into chunks.
-   */
+  /** Sends the `hello` message, which lists all held and awaited locks, to the partition's owner. */
   #sendHello(connection: ServerConnection): void {
     this.#helloAt = this.clock.now();
     const holds = [...this.#inState('holds')].map(({ claim }) => claim);
@@ -464,25 +433,7 @@ export class PartitionClient {
     for (const attempt of waiting) attempt.state = 'waits';
     for (const attempt of this.#attempts.values()) attempt.isSent = true;
     this.#omitted = [...this.#inState('leaves')];
-    let chunk: { holds: WireClaim[]; waits: WireClaim[] } = { holds: [], waits: [] };
-    let size = 0;
-    const send = (isLast: boolean): void => {
-      connection.send(['hello', this.number, this.#epoch, chunk.holds, chunk.waits, isLast]);
-      chunk = { holds: [], waits: [] };
-      size = 0;
-    };
-    for (const [kind, claims] of [
-      ['holds', holds],
-      ['waits', waits],
-    ] as const) {
-      for (const claim of claims) {
-        const { length } = JSON.stringify(claim);
-        if (size > 0 && size + length > HELLO_CHUNK_LENGTH) send(false);
-        chunk[kind].push(claim);
-        size += length;
-      }
-    }
-    send(true);
+    sendHello(connection, this.number, this.#epoch, holds, waits);
     // The server cancels every lock request that the `hello` message omits, so send those requests again.
     const claimed = new Set(queued);
     for (const attempt of waiting) if (!claimed.has(attempt)) this.#sendRequest(attempt);
@@ -505,7 +456,7 @@ export class PartitionClient {
       attempt.finishDowngrade(true);
       return;
     }
-    if (this.clock.now() < this.validUntil) {
+    if (this.clock.now() < this.validity.validUntil) {
       this.#deliverGrant(attempt);
     } else {
       attempt.state = 'granted';
@@ -519,7 +470,7 @@ export class PartitionClient {
     attempt.settle(
       attempt.createHold(this, attempt.caller, attempt.hasQueued ? 'granted' : 'created'),
     );
-    this.#startExpiryTimer();
+    this.validity.startExpiryTimer();
   }
 
   /**
@@ -584,7 +535,9 @@ export class PartitionClient {
     const { hold } = attempt;
     attempt.state = 'stops';
     if (hold)
-      this.#gracePeriods.start(hold, this.#expiresAt, () => this.#onGracePeriodEnd(attempt));
+      this.#gracePeriods.start(hold, this.validity.expiresAt, () =>
+        this.#onGracePeriodEnd(attempt),
+      );
     else this.#onGracePeriodEnd(attempt);
     attempt.lost(reason);
   }
@@ -603,17 +556,6 @@ export class PartitionClient {
       this.#hasHoldExpired = true;
       this.#abortHold(attempt, 'no lock server has confirmed in time that the lock is still held');
     }
-  }
-
-  /** Starts a timer that marks the held locks as lost when `validUntil` passes. */
-  #startExpiryTimer(): void {
-    if (this.#hasExpiryTimer) return;
-    this.#hasExpiryTimer = true;
-    const delay = Math.max(1, this.validUntil - this.clock.now());
-    this.#cancelExpiryTimer = this.clock.schedule(delay, () => {
-      this.#hasExpiryTimer = false;
-      if (this.isValid && [...this.#inState('holds')].length > 0) this.#startExpiryTimer();
-    });
   }
 
   /**

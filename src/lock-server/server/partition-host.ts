@@ -1,13 +1,12 @@
 import type { Clock } from '../../util/clock.ts';
 import { AsyncSemaphore } from '../../util/async-semaphore.ts';
-import { Admission, type ClientListStore } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { PROTOCOL, type FromPartition, type AdminQuery } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
-import { Partition, type Limits } from './partition.ts';
-import type { Clients } from './recovery-state.ts';
-import type { Claim, ClientMessage, Hello, Hi, PartitionMessage } from './decode.ts';
+import type { Partition, Limits } from './partition.ts';
+import { ServedPartitions } from './served-partitions.ts';
+import type { ClientMessage, Hi } from './decode.ts';
 
 /** A connection is closed if the client has not sent its credentials (the `hi` message) within this time. */
 const HI_TIMEOUT_MS = 5_000;
@@ -18,22 +17,6 @@ const HI_TIMEOUT_MS = 5_000;
 const MAX_CONCURRENT_READS = 8;
 /** Number of checks for expired clients per TTL. */
 const CHECKS_PER_TTL = 8;
-/**
- * After a takeover of a partition, a lock stays withheld for the previous owner's waiters for at most this long. Live
- * clients report their locks to the new owner within this time. A waiter that reports later may be overtaken.
- */
-const WAITER_RECOVERY_MS = 500;
-/**
- * A client counts as inactive in a partition after this many TTLs without a lock request. The partition's Lease then
- * records exactly which locks the client has. If such a client is unreachable after a failover, it blocks only those
- * locks instead of the whole partition.
- */
-const QUIET_TTLS = 2;
-/**
- * After taking over a partition, the server watches the sessions of the previous owner's clients, to detect dead
- * clients. The watches start after this delay. Most clients report their locks sooner, and then need no watch.
- */
-const WATCH_DELAY_MS = 50;
 /**
  * After a pause of the server process, no client is expired for this long. The server needs this time to read the
  * heartbeats that arrived during the pause.
@@ -69,30 +52,18 @@ interface Client {
   unwatch: () => void;
 }
 
-interface ServedPartition {
-  readonly partition: Partition;
-  /** Whether this process still owns the partition, by its own clock. */
-  readonly isValid: () => boolean;
-  readonly admission: Admission;
-  /**
-   * Aborted when the partition's recovery ends, or when the server stops serving the partition. Recovery is the phase
-   * in which the previous owner's clients report their locks.
-   */
-  readonly recovery: AbortController;
-}
-
 /** The counters and gauges that are exported as metrics. */
 export type HostStats = LockServerHost['stats'];
 
-/** Manages the client connections of one server process, and routes their messages to the partitions that it owns. */
+/** Manages the clients of one server process: it accepts and authenticates their connections, and expires them. */
 export class LockServerHost implements ConnectionOwner {
+  readonly served: ServedPartitions;
   readonly #options: HostOptions;
   readonly #connections = new Set<Connection>();
   /** Connections that are not authenticated yet, oldest first. */
   readonly #unauthenticated = new Set<Connection>();
   readonly #reads: AsyncSemaphore;
   readonly #clients = new Map<string, Client>();
-  readonly #served = new Map<number, ServedPartition>();
   #isClosed = false;
   #checkedAt: number;
   #resumedAt = -Infinity;
@@ -105,15 +76,18 @@ export class LockServerHost implements ConnectionOwner {
    * - `lost`: the locks that expired because their client sent nothing for a TTL.
    */
   readonly #counts = { granted: 0, refused: 0, forgotten: 0, lost: 0 };
-  /**
-   * No client is expired before this time. Clients may still rely on the TTL of a partition's previous owner, which can
-   * be longer than this server's TTL.
-   */
-  #promisedUntil = -Infinity;
 
   constructor(options: HostOptions) {
     this.#options = options;
     this.#reads = new AsyncSemaphore(MAX_CONCURRENT_READS, options.clock);
+    this.served = new ServedPartitions(options, {
+      connections: this.#connections,
+      counts: this.#counts,
+      sessionOf: (connection) => this.#clientOf(connection)?.session,
+      knows: (session) => this.#clients.has(session),
+      send: this.#sendTo,
+      onClientDeath: (session) => this.#onClientDeath(session),
+    });
     this.#checkedAt = options.clock.now();
     this.#scheduleExpiryCheck();
   }
@@ -136,7 +110,7 @@ export class LockServerHost implements ConnectionOwner {
   }
 
   get partitions(): readonly Partition[] {
-    return [...this.#served.values()].map(({ partition }) => partition);
+    return this.served.partitions;
   }
 
   readonly accept = (channel: Channel): ChannelListener => {
@@ -155,90 +129,6 @@ export class LockServerHost implements ConnectionOwner {
     }
     return connection;
   };
-
-  /**
-   * Starts serving a partition. It begins in recovery, during which the previous owner's clients report their locks.
-   *
-   * @param awaited - the clients of the previous owner; undefined if they are unknown
-   * @param recoverFor - ms until all locks granted by previous owners have expired
-   * @returns the partition, and a signal `recovered` that aborts when the recovery has ended
-   */
-  begin(
-    served: {
-      readonly number: number;
-      readonly epoch: number;
-      readonly isValid: () => boolean;
-      readonly list?: ClientListStore;
-    },
-    awaited: Clients | undefined,
-    recoverFor: number,
-    onFull: () => void,
-  ): { readonly partition: Partition; readonly recovered: AbortSignal } {
-    const { number, epoch, isValid, list } = served;
-    const { clock, limits, ttl } = this.#options;
-    const recovery = new AbortController();
-    const admission = new Admission({
-      number,
-      clock,
-      list,
-      awaited: awaited?.keys(),
-      quietAfterMs: QUIET_TTLS * ttl,
-      connections: this.#connections,
-      locksOf: (client) => partition.locksOf(client),
-      dispatch: (connection, message) => {
-        const client = this.#clientOf(connection);
-        if (client) this.#dispatch(client, connection, partition, message);
-      },
-    });
-    const partition: Partition = new Partition({
-      number,
-      epoch,
-      awaited,
-      limits,
-      onFull,
-      counts: this.#counts,
-      isOutOfMemory: () =>
-        this.#options.memory?.fitsAnotherLock(this.#connections.size, this.#entryBytes()) === false,
-      wall: () => clock.wall(),
-      send: this.#sendTo,
-      onRecovered: () => {
-        admission.recovered((client) => this.#clients.has(client));
-        recovery.abort();
-      },
-    });
-    this.#served.set(number, { partition, isValid, admission, recovery });
-    for (const connection of this.#connections) {
-      if (connection.session !== undefined && isValid()) {
-        connection.send(['owns', number, epoch], 1 << number);
-      }
-    }
-    this.#promisedUntil = Math.max(this.#promisedUntil, clock.now() + recoverFor);
-    if (partition.isRecovering) this.#recover(partition, recoverFor, recovery.signal);
-    return { partition, recovered: recovery.signal };
-  }
-
-  /**
-   * Stops serving a partition.
-   *
-   * @returns the clients that have requested locks in it
-   */
-  end(partition: Partition): readonly string[] {
-    const { number } = partition;
-    const served = this.#served.get(number);
-    if (served?.partition !== partition) return [];
-    // Flush first: messages that were queued while we owned the partition are still valid.
-    for (const connection of [...this.#connections]) connection.flush();
-    served.recovery.abort();
-    const clients = served.admission.end();
-    this.#served.delete(number);
-    for (const connection of this.#connections) {
-      connection.attached &= ~(1 << number);
-      connection.registered &= ~(1 << number);
-      connection.hellos.delete(number);
-      if (connection.session !== undefined) connection.send(['gone', number], 0);
-    }
-    return clients;
-  }
 
   close(): void {
     this.#isClosed = true;
@@ -266,7 +156,7 @@ export class LockServerHost implements ConnectionOwner {
     }
     switch (kind) {
       case 'beat':
-        this.#handleHeartbeat(connection, message.beat);
+        this.served.handleHeartbeat(connection, message.beat);
         break;
       case 'bye':
         this.#forget(client);
@@ -275,22 +165,18 @@ export class LockServerHost implements ConnectionOwner {
         connection.send(['answer', message.id, this.#options.handleQuery(message.query, this)], 0);
         break;
       default:
-        this.#route(client, connection, message);
+        this.served.route(client.session, connection, message);
     }
   }
 
   ownsAll(partitions: number): boolean {
-    for (let rest = partitions; rest !== 0; rest &= rest - 1) {
-      const lowest = 31 - Math.clz32(rest & -rest);
-      if (this.#served.get(lowest)?.isValid() !== true) return false;
-    }
-    return true;
+    return this.served.ownsAll(partitions);
   }
 
   closed(connection: Connection): void {
     this.#connections.delete(connection);
     this.#unauthenticated.delete(connection);
-    for (const { admission } of this.#served.values()) admission.closed(connection);
+    this.served.closed(connection);
     const client = this.#clientOf(connection);
     if (!client) return;
     client.connection = undefined;
@@ -305,15 +191,9 @@ export class LockServerHost implements ConnectionOwner {
     const { size } = this.#connections;
     if (size > limits.connections)
       return `the server has ${String(limits.connections)} connections`;
-    return memory?.fitsConnections(size, this.#entryBytes()) === false
+    return memory?.fitsConnections(size, this.served.entryBytes()) === false
       ? 'connections and locks use 100% of the memory budget of the server'
       : undefined;
-  }
-
-  #entryBytes(): number {
-    let bytes = 0;
-    for (const { partition } of this.#served.values()) bytes += partition.entryBytes;
-    return bytes;
   }
 
   /** Returns the connection's client, unless the client has a newer connection. */
@@ -363,81 +243,7 @@ export class LockServerHost implements ConnectionOwner {
     // Close the client's previous connection, so that its unread messages are never handled.
     known?.connection?.destroy();
     connection.send(['welcome', ttl], 0);
-    for (const [number, { partition, isValid }] of this.#served) {
-      if (isValid()) connection.send(['owns', number, partition.epoch], 1 << number);
-    }
-  }
-
-  #route(client: Client, connection: Connection, message: PartitionMessage): void {
-    const number = message.partition;
-    const served = this.#served.get(number);
-    // Ignore a message for a partition that this server no longer owns. The client is notified of that by a `gone`
-    // message.
-    if (!served) return;
-    const isRegistered = ((connection.registered >> number) & 1) === 1;
-    if (!isRegistered && !served.admission.admits(connection, client.session, message)) return;
-    this.#dispatch(client, connection, served.partition, message);
-  }
-
-  #dispatch(
-    { session }: Client,
-    connection: Connection,
-    partition: Partition,
-    message: PartitionMessage,
-  ): void {
-    const number = message.partition;
-    if (message.kind === 'hello') {
-      this.#handleHello(session, connection, partition, message);
-      return;
-    }
-    if (((connection.attached >> number) & 1) === 0) return;
-    switch (message.kind) {
-      case 'get':
-      case 'try':
-        partition.get(session, message, message.kind === 'try');
-        break;
-      case 'free':
-        partition.free(session, message.id);
-        break;
-      case 'share':
-        partition.downgrade(session, message.id);
-    }
-  }
-
-  #handleHello(
-    session: string,
-    connection: Connection,
-    partition: Partition,
-    { partition: number, epoch, holds, waits, isLast }: Hello,
-  ): void {
-    if (epoch !== partition.epoch) return;
-    const whole = connection.hellos.get(number) ?? { holds: [] as Claim[], waits: [] as Claim[] };
-    whole.holds.push(...holds);
-    whole.waits.push(...waits);
-    if (whole.holds.length + whole.waits.length > this.#options.limits.ofClient) {
-      connection.reject('the client holds and waits for too many locks');
-      return;
-    }
-    if (!isLast) {
-      connection.hellos.set(number, whole);
-      return;
-    }
-    connection.hellos.delete(number);
-    connection.attached |= 1 << number;
-    partition.hello(session, whole.holds, whole.waits);
-  }
-
-  #handleHeartbeat(connection: Connection, beat: number): void {
-    const partitions: [number, number][] = [];
-    for (const [number, { partition, isValid }] of this.#served) {
-      // Skip partitions that this server no longer owns. Otherwise `flush()` would close the connection, which other
-      // partitions still use.
-      if (((connection.attached >> number) & 1) === 1 && isValid()) {
-        partitions.push([number, partition.epoch]);
-      }
-    }
-    const all = partitions.reduce((bits, [number]) => bits | (1 << number), 0);
-    connection.send(['beat', beat, partitions], all);
+    this.served.announceTo(connection);
   }
 
   readonly #sendTo = (session: string, message: FromPartition): void => {
@@ -459,35 +265,7 @@ export class LockServerHost implements ConnectionOwner {
     this.#counts.forgotten += 1;
     client.unwatch();
     client.connection?.destroy();
-    return this.#forgetInPartitions(session);
-  }
-
-  /**
-   * Schedules the end of the partition's recovery, the phase in which the previous owner's clients report their locks.
-   * The recovery ends after `recoverFor` ms. It ends earlier once every client has either reported or been proven dead.
-   */
-  #recover(partition: Partition, recoverFor: number, signal: AbortSignal): void {
-    const { clock, watchForDeath } = this.#options;
-    let watched: (() => void)[] = [];
-    const watch = (): void => {
-      // Restart the session watches, now only for the clients that have not reported their locks yet. The number of
-      // watches is limited. Stopping the unneeded watches makes room for clients that could not be watched before.
-      for (const end of watched) end();
-      watched = partition.awaited.map((session) =>
-        watchForDeath(session, undefined, () => this.#onClientDeath(session)),
-      );
-    };
-    const ends = [
-      clock.schedule(recoverFor, () => partition.recovered()),
-      clock.schedule(WATCH_DELAY_MS, watch),
-      clock.schedule(WAITER_RECOVERY_MS, () => {
-        partition.stopWithholdingForWaiters();
-        watch();
-      }),
-    ];
-    signal.addEventListener('abort', () => {
-      for (const end of [...ends, ...watched]) end();
-    });
+    return this.served.forget(session);
   }
 
   /**
@@ -497,21 +275,7 @@ export class LockServerHost implements ConnectionOwner {
   #onClientDeath(session: string): void {
     const client = this.#clients.get(session);
     if (client) this.#forget(client);
-    else this.#forgetInPartitions(session);
-  }
-
-  /**
-   * Removes the client from all partitions.
-   *
-   * @returns how many locks it held
-   */
-  #forgetInPartitions(session: string): number {
-    let held = 0;
-    for (const { partition, admission } of this.#served.values()) {
-      held += partition.forget(session);
-      admission.forget(session);
-    }
-    return held;
+    else this.served.forget(session);
   }
 
   #scheduleExpiryCheck(): void {
@@ -530,7 +294,7 @@ export class LockServerHost implements ConnectionOwner {
     for (const connection of [...this.#unauthenticated]) {
       if (!connection.hasSentHi && now - connection.since >= HI_TIMEOUT_MS) connection.destroy();
     }
-    if (now < this.#promisedUntil) return;
+    if (now < this.served.promisedUntil) return;
     for (const client of [...this.#clients.values()]) {
       if (now - client.lastMessageAt >= this.#options.ttl)
         this.#counts.lost += this.#forget(client);

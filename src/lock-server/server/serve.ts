@@ -120,13 +120,15 @@ export async function serve(
       const full = new AbortController();
       const isValid = (): boolean => owned.valid;
       const served = { number, epoch, isValid, list: term };
-      const { partition, recovered } = host.begin(served, awaited, recoverFor, () => full.abort());
+      const { partition, recovered } = host.served.begin(served, awaited, recoverFor, () =>
+        full.abort(),
+      );
       await firstAbort(leave, full.signal);
       // Before handing the partition over, wait until the previous owner's clients have reported their locks. Otherwise
       // the next owner would have to start that wait again. Skip the wait if this server is shutting down.
       if (owned.valid) await firstAbort(recovered, signal);
       if (owned.valid) await pause(clock, number * STAGGER_MS);
-      const named = host.end(partition);
+      const named = host.served.end(partition);
       const clients = partition.clients();
       if (owned.valid) await term.end(clients && withIdle(clients, named));
     }

@@ -63,7 +63,7 @@ class TestHost {
 
   serve(isValid: () => boolean, list?: ClientListStore): void {
     const served = { number: 3, epoch: 7, isValid, ...(list ? { list } : {}) };
-    this.host.begin(served, new Map(), 0, () => undefined);
+    this.host.served.begin(served, new Map(), 0, () => undefined);
   }
 }
 
@@ -138,7 +138,7 @@ describe('connection handling in a lock server', () => {
     expect(client.kinds()).toEqual(['welcome']);
     // Put a partition into recovery, in which the server waits for clients to report their locks. Idle connections must
     // time out in that state too.
-    server.host.begin(
+    server.host.served.begin(
       { number: 3, epoch: 7, isValid: () => true },
       undefined,
       60_000,

@@ -20,13 +20,13 @@ export const lockServers: Rules = {
     replace: 'const isValid = (): boolean => true;',
     also: [
       {
-        find: 'const named = host.end(partition);',
+        find: 'const named = host.served.end(partition);',
         replace: `
           if (!owned.valid) {
-            clock.schedule(1_000, () => host.end(partition));
+            clock.schedule(1_000, () => host.served.end(partition));
             return;
           }
-          const named = host.end(partition);
+          const named = host.served.end(partition);
         `,
       },
     ],
@@ -176,17 +176,17 @@ export const lockServers: Rules = {
     rule: '`sentAt` is when it sent the last acknowledged message',
     without:
       'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
-    file: 'src/lock-server/client/partition-client.ts',
-    find: 'sentAt + VALIDITY_FRACTION * this.connection.ttl',
-    replace: 'this.clock.now() + VALIDITY_FRACTION * this.connection.ttl',
+    file: 'src/lock-server/client/validity.ts',
+    find: 'sentAt + VALIDITY_FRACTION * ttl',
+    replace: 'this.#clock.now() + VALIDITY_FRACTION * ttl',
     shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
   'served-hold-without-session': {
     rule: "All holds also need the client's session to be valid",
     without:
       'Servers treat a revoked session as proof that its process relies on no locks, but it still does.',
-    file: 'src/lock-server/client/partition-client.ts',
-    find: 'Math.min(this.#validUntil, this.service.sessionValidUntil)',
+    file: 'src/lock-server/client/validity.ts',
+    find: 'Math.min(this.#validUntil, this.#service.sessionValidUntil)',
     replace: 'this.#validUntil',
     shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
@@ -194,8 +194,8 @@ export const lockServers: Rules = {
     rule: 'The client relies on its holds in a partition until `sentAt` + 80 % of it',
     without:
       'The timers of a paused process do not fire, and it keeps using locks that others hold.',
-    file: 'src/lock-server/client/partition-client.ts',
-    find: 'if (this.clock.now() < this.validUntil) return true;',
+    file: 'src/lock-server/client/validity.ts',
+    find: 'if (this.#clock.now() < this.validUntil) return true;',
     replace: 'if (this.#validUntil > 0) return true;',
     shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
@@ -236,7 +236,7 @@ export const lockServers: Rules = {
     rule: 'A new owner grants nothing until the longest TTL that any owner has promised has passed',
     without:
       'The server crashes, and clients that have not found the next owner yet lose their locks.',
-    file: 'src/lock-server/server/partition-host.ts',
+    file: 'src/lock-server/server/served-partitions.ts',
     find: 'clock.schedule(recoverFor,',
     replace: 'clock.schedule(0,',
     shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
@@ -290,10 +290,13 @@ export const lockServers: Rules = {
     without:
       'A client is granted a lock while the server writes its last list. The next owner grants it to others.',
     file: 'src/lock-server/server/serve.ts',
-    find: 'const named = host.end(partition);',
+    find: 'const named = host.served.end(partition);',
     replace: 'const named = [];',
     also: [
-      { find: 'clients && withIdle(clients, named));', replace: 'clients); host.end(partition);' },
+      {
+        find: 'clients && withIdle(clients, named));',
+        replace: 'clients); host.served.end(partition);',
+      },
     ],
     shownBy: { test: 'test/standalone/lock-server/faults.test.ts' },
   },
@@ -347,7 +350,7 @@ export const lockServers: Rules = {
     rule: 'It names the epoch, and counts for no other',
     without:
       "A delayed hello is treated as the client's full state, although the client has acquired other locks since.",
-    file: 'src/lock-server/server/partition-host.ts',
+    file: 'src/lock-server/server/served-partitions.ts',
     find: 'if (epoch !== partition.epoch) return;',
     replace: '',
     shownBy: { test: 'test/standalone/lock-server/full-memory.test.ts' },
@@ -378,7 +381,7 @@ export const lockServers: Rules = {
     rule: 'which count when the last one has been read',
     without:
       'A client with many locks reconnects, and each chunk of its hello frees the locks in the other chunks.',
-    file: 'src/lock-server/server/partition-host.ts',
+    file: 'src/lock-server/server/served-partitions.ts',
     find: 'if (!isLast) {',
     replace: 'if (false) {',
     shownBy: { test: 'test/standalone/lock-server/clients.test.ts' },
@@ -412,7 +415,7 @@ export const lockServers: Rules = {
     rule: 'the client first waits for the response to a heartbeat',
     without: 'A paused process reads an old grant of a lock that another client holds now.',
     file: 'src/lock-server/client/partition-client.ts',
-    find: `if (this.clock.now() < this.validUntil) {
+    find: `if (this.clock.now() < this.validity.validUntil) {
       this.#deliverGrant(attempt);
     }`,
     replace: `
