@@ -2,6 +2,7 @@ import { Command, Help, type Option } from 'commander';
 import { format } from 'prettier';
 import { addClusterOptions } from '../../src/cli-runtime/connection-options.ts';
 import { COMMANDS } from '../../src/cli/commands.ts';
+import { exitCodeRows } from './exit-codes.ts';
 
 const help = new Help();
 
@@ -30,13 +31,16 @@ export async function commandsPage(): Promise<string> {
   const parts = [
     '# Commands and flags',
     '<!-- Written by `npm run reference` from the commands in src/cli. -->',
-    '`leasehold COMMAND --help` adds details, examples and exit codes. [The command line](../operations/cli.md) explains the output.',
+    '`leasehold COMMAND --help` adds details and examples. [Inspect and repair](../operations/inspect-and-repair.md) explains the output.',
     table(['command', 'what it does'], overview),
     ...groups.flatMap(({ name, options }) => [
       `## ${name} flags`,
       table(['flag', 'meaning'], options.map(optionRow)),
     ]),
     ...program.commands.flatMap((command) => sectionOf(command, groups)),
+    '## Exit codes',
+    'A command that runs another one, such as `exec`, passes on its exit code. These codes are those of leasehold itself:',
+    table(['code', 'meaning'], exitCodeRows()),
   ];
   return format(parts.join('\n\n'), { parser: 'markdown' });
 }

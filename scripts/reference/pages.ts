@@ -11,7 +11,7 @@ const PAGES = [
     source: 'src/index.ts',
     intro: `# API reference
 
-Everything that \`leasehold\` exports. [api.md](api.md) introduces it. The tools for tests are in
+Everything that \`leasehold\` exports. [The client](client.md) introduces it. The tools for tests are in
 [library-testing.md](library-testing.md), the module for NestJS in [library-nestjs.md](library-nestjs.md).`,
   },
   {
@@ -19,7 +19,7 @@ Everything that \`leasehold\` exports. [api.md](api.md) introduces it. The tools
     source: 'src/adapters/nestjs/index.ts',
     intro: `# API reference of the module for NestJS
 
-Everything that \`leasehold/nestjs\` exports. [nestjs.md](../guides/nestjs.md) introduces it. The library is in
+Everything that \`leasehold/nestjs\` exports. [The guide](../guides/nestjs.md) introduces it. The library is in
 [library.md](library.md).`,
   },
   {
@@ -27,7 +27,7 @@ Everything that \`leasehold/nestjs\` exports. [nestjs.md](../guides/nestjs.md) i
     source: 'src/testing/index.ts',
     intro: `# API reference of the test tools
 
-Everything that \`leasehold/testing\` exports. [testing.md](../guides/testing.md) introduces it. The library is in
+Everything that \`leasehold/testing\` exports. [The guide](../guides/testing.md) introduces it. The library is in
 [library.md](library.md).`,
   },
 ];
@@ -89,7 +89,7 @@ function withLinks(text: string, targets: ReadonlyMap<string, string>): string {
         if (target === undefined) throw new Error(`a comment links to ${name}: it is not exported`);
         return `[${name}](${target})`;
       })
-      .replace(/`docs\/((?:[\w-]+\/)?([\w-]+\.md))`/g, '[$2](../$1)')
+      .replace(/`docs\/((?:[\w-]+\/)?([\w-]+\.md)(?:#[\w-]+)?)`/g, '[$2](../$1)')
   );
 }
 

@@ -49,7 +49,10 @@ export interface ConnectOptions {
   readonly labels?: Readonly<Record<string, string>>;
   /** Like `labels`, for annotations. The environment variable is `LEASEHOLD_ANNOTATIONS`. */
   readonly annotations?: Readonly<Record<string, string>>;
-  /** A pino logger, or one with the same methods. Nothing is logged by default. */
+  /**
+   * A pino logger, or one with the same methods. Without `logger` and `onEvent`, only unexpected events are reported,
+   * as process warnings: see `docs/reference/telemetry.md`.
+   */
   readonly logger?: EventLogger;
   /** Called with every event of locks, elections and the session. */
   readonly onEvent?: Observer;

@@ -57,7 +57,10 @@ export interface ElectionOptions {
 }
 
 export interface CampaignOptions {
-  /** Ends the candidacy. With {@link Election.run}, it also ends the leadership. */
+  /**
+   * Ends the call. In a campaign it ends the candidacy, and with {@link Election.run} also the leadership. With
+   * {@link Election.observe} it ends only the iteration.
+   */
   readonly signal?: AbortSignal;
 }
 

@@ -28,7 +28,10 @@ import { planOf, type JobOptions } from './options.ts';
 const UPDATE_TIMEOUT_MS = 10_000;
 
 export interface RunOptions {
-  /** Stops the job. The call then waits until the running work has ended. */
+  /**
+   * Ends the call. With `run` and `tryRun`, it stops the work in this process, and the call waits until that work has
+   * ended. With `pause`, `resume` and `trigger`, it stops no work.
+   */
   readonly signal?: AbortSignal;
 }
 

@@ -81,9 +81,7 @@ describe('the docs', () => {
 
   it('list only exit codes that exist', () => {
     const known = new Set<number>([0, ...Object.values(EXIT)]);
-    const documented = rows('docs/operations/inspect-and-repair.md', 'code').map(
-      ([, code]) => code,
-    );
+    const documented = rows('docs/reference/commands.md', 'code').map(([, code]) => code);
     expect(documented.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
   });
 });
