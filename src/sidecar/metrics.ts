@@ -10,7 +10,7 @@ const TICK_MS = 1_000;
 const BUCKETS_SECONDS = [0.01, 0.05, 0.25, 1, 5, 30, 60, 300, 900, 3_600];
 
 /**
- * The Prometheus metrics of a sidecar. `docs/reference/telemetry.md#metrics-of-the-operator-lock-servers-and-sidecars` explains each one. They have a server of their own:
+ * The Prometheus metrics of a sidecar. `docs/reference/telemetry.md#sidecars` explains each one. They have a server of their own:
  * Prometheus connects from outside the Pod, and must not reach the locks.
  */
 export class SidecarMetrics {

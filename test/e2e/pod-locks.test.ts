@@ -233,7 +233,7 @@ describe('the uninstall commands of the manual leave no Pod gated and no lock he
   /** Runs the first code block after a heading. The commands are limited to the namespaces of the test. */
   async function runManual(world: World, heading: string): Promise<void> {
     const { kubectl, kubeconfig } = world.surroundings;
-    const [, section = ''] = readPage('docs/guides/pod-locks.md').split(`${heading}\n`);
+    const [, section = ''] = readPage('docs/operations/install.md').split(`${heading}\n`);
     const script = (/^```console\n(.*?)^```$/ms.exec(section)?.[1] ?? 'false')
       .replaceAll(/^\$ /gm, '')
       .replaceAll(' -A ', ` -n ${world.namespace} `)
@@ -267,7 +267,7 @@ describe('the uninstall commands of the manual leave no Pod gated and no lock he
     'before helm uninstall',
     inWorld(async (world) => {
       await startQueue(world);
-      await runManual(world, '## Uninstall');
+      await runManual(world, '### Release all Pods');
     }),
   );
 

@@ -37,7 +37,7 @@
 {{- with include "leasehold.abandonedPods" . | fromJsonArray }}
 {{- fail (printf `this upgrade %s, but Pods still use them, such as %s (%d in all). Waiting Pods would never start, and new Pods could run without their lock.
 To keep Pod locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.enabled=true,operator.podLocks=true%s --set-json 'operator.namespaces=%s'
-To stop using them, first remove the Pods: see "Uninstall" in docs/guides/pod-locks.md
+To stop using them, first remove the Pods: see docs/operations/install.md#release-all-pods
 To upgrade anyway, for example because another Helm release will manage these Pods, first run: kubectl delete deployment %s -n %s`
   (include "leasehold.reductionText" $reduction) (first .) (len .) (ternary ",operator.jobLocks=true" "" $reduction.hadJobLocks)
   (compact $reduction.before | toJson) $reduction.deployment (include "leasehold.namespace" $)) }}

@@ -35,7 +35,7 @@ const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: str
   ['lost_locks', 'lost', 'Locks lost by processes that sent no heartbeat for their TTL.'],
 ];
 
-/** The metrics and the readiness of a lock server. `docs/reference/telemetry.md#metrics-of-the-operator-lock-servers-and-sidecars` explains each one. */
+/** The metrics and the readiness of a lock server. `docs/reference/telemetry.md#lock-servers` explains each one. */
 export class ServerMetrics {
   readonly registry = new Registry();
   readonly onRenewal = observeRenewals(this.registry, ['session']);

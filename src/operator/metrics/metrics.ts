@@ -20,7 +20,7 @@ const SHORT_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 
 /** How often the event loop's delay is measured. The default of 10 ms would keep an idle process busy. */
 const TICK_MS = 250;
 
-/** The metrics of the operator. `docs/reference/telemetry.md#metrics-of-the-operator-lock-servers-and-sidecars` explains each one. */
+/** The metrics of the operator. `docs/reference/telemetry.md#the-operator` explains each one. */
 export class Metrics {
   readonly registry = new Registry();
   readonly onRenewal = observeRenewals(this.registry, ['term']);

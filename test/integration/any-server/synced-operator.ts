@@ -7,7 +7,7 @@ import { hasAdmissionPolicies } from '../../../harness/cluster/shared.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
 
 /**
- * The RBAC rules from docs/operations/recovery.md, for a namespaced Role. They include the rules for the operator's own leader
+ * The RBAC rules from docs/operations/permissions.md, for a namespaced Role. They include the rules for the operator's own leader
  * election.
  */
 export const OPERATOR_RULES = [

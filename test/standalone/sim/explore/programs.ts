@@ -91,7 +91,7 @@ function together(...roles: Role[]): Role {
   return (caller) => Promise.all(roles.map((role) => role(caller)));
 }
 
-/** `docs/reference/support.md` describes these programs. */
+/** `test/README.md` describes these programs. */
 export const PROGRAMS = {
   mutex: { a: write, b: write, c: write },
   'read-write': { a: read, b: read, c: write },
