@@ -74,10 +74,7 @@ test('a worker of node:cluster that closes its election first can take a lock wh
 });
 
 test('each instance under its own leasehold dev leads', async () => {
-  const path = await save(
-    'leader.mjs',
-    codeBlockWith('docs/guides/elections.md', 'createConsumer'),
-  );
+  const path = await save('leader.mjs', codeBlockWith(GUIDE, 'const createConsumer'));
   const variables = { TMPDIR: fixture().directory };
   const programs = [1, 2].map(() =>
     Program.start(['dev', '--', process.execPath, path], variables),

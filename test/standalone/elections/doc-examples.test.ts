@@ -41,7 +41,8 @@ async function start(replica: string, block: string, isBlocking: boolean) {
     };
   };
   const globals = { leasehold, connect: () => leasehold, createConsumer, untilAborted };
-  const code = block.replaceAll(/^import .*$/gm, '');
+  // The guide's first example defines a stand-in for the consumer, which would hide the one above.
+  const code = block.replaceAll(/^import .*$|^const createConsumer [^]*?^\}\);$/gm, '');
   const program = compileFunction(`(async () => {${code}})()`, Object.keys(globals));
   Reflect.apply(program, undefined, Object.values(globals));
   await cluster.advance('1m');
@@ -51,7 +52,7 @@ async function start(replica: string, block: string, isBlocking: boolean) {
 it.each([
   ['README.md', AWAIT, 'controller'],
   ['docs/guides/migrate.md', AWAIT, 'nodejs-leader-election'],
-  [GUIDE, AWAIT, 'orders'],
+  [GUIDE, AWAIT, 'controller'],
   [GUIDE, RACE, 'orders'],
 ])('the election in %s with %s runs one consumer in each term', async (page, text, name) => {
   const block = codeBlockWith(page, text);
