@@ -1,6 +1,6 @@
 /**
- * Type-checks every example that users may copy: the `ts` blocks in README.md, docs/ and the TSDoc of src/. A block can
- * use `leasehold` and the other globals of scripts/examples.d.ts without importing them.
+ * Type-checks every example that users may copy: the `ts` blocks in README.md, docs/, the controller's README and the TSDoc
+ * of src/. A block can use `leasehold` and the other globals of scripts/examples.d.ts without importing them.
  */
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,8 @@ mkdirSync(directory, { recursive: true });
 let count = 0;
 /** The blocks in the reference pages are signatures, not examples. */
 const exclude = ['docs/reference/library*.md'];
-for (const file of globSync(['README.md', 'docs/**/*.md', 'src/**/*.ts'], { exclude })) {
+const sources = ['README.md', 'docs/**/*.md', 'examples/controller/README.md', 'src/**/*.ts'];
+for (const file of globSync(sources, { exclude })) {
   for (const block of blocksOf(readFileSync(file, 'utf8'))) {
     count += 1;
     const name = `${file.replace(/\W+/g, '-')}-${String(count)}.ts`;
@@ -39,7 +40,7 @@ writeFileSync(
       // NestJS examples use parameter properties.
       erasableSyntaxOnly: false,
       rootDir: '../../..',
-      // The controller guide imports the other files of its example.
+      // The controller's README imports the other files of its example.
       rootDirs: ['.', '../../../examples/controller'],
     },
     include: ['*.ts', '../../../scripts/examples.d.ts'],

@@ -1,4 +1,4 @@
-/** Carries out docs/guides/controller.md. The test has its own cluster, because it stops the API server. */
+/** Carries out examples/controller/README.md. The test has its own cluster, because it stops the API server. */
 import { execFile } from 'node:child_process';
 import { mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

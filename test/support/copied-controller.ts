@@ -8,7 +8,7 @@ import { DIST, buildIfChanged } from './built.ts';
 
 /** Returns the text under a heading of the controller guide. */
 export function guideSection(heading: string): string {
-  const sections = readPage('docs/guides/controller.md').split(/^## /m);
+  const sections = readPage('examples/controller/README.md').split(/^## /m);
   const section = sections.find((text) => text.startsWith(heading));
   if (section === undefined) throw new Error(`the controller guide has no heading "${heading}"`);
   return section;

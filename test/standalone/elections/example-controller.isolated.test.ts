@@ -4,7 +4,9 @@ import { WorkQueue } from '../../../examples/controller/work-queue.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 
 test('the controller guide prints main.ts unchanged', () => {
-  expect(readPage('docs/guides/controller.md')).toContain(readPage('examples/controller/main.ts'));
+  expect(readPage('examples/controller/README.md')).toContain(
+    readPage('examples/controller/main.ts'),
+  );
 });
 
 /** Returns a queue whose handler is processing the key `a`, until the test settles `running`. */
