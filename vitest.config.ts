@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
-import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
+import { embeddedConnectionPath } from './test/integration/support/connection.ts';
 import { REPORTERS } from './test/support/ledger.ts';
 
 /** These files change or depend on process-wide state, so each file runs in its own process. */
@@ -22,6 +22,12 @@ const CLUSTER_SUITE = 'test/**/*.cluster.test.ts';
 
 /** These files of `npm test` measure a process through /proc, so other platforms leave them out. */
 const LINUX_ONLY = 'test/**/*.linux.test.ts';
+
+/** These files of `test/integration` never run on the real API server. */
+const EMBEDDED_ONLY = 'test/**/*.embedded.*';
+
+/** The folders of `test/integration` that are no subject. Of their files, only some examples run in the project `cluster`. */
+const NO_SUBJECT = 'demo|examples|signals';
 
 const CHAOS = 'test/cluster/chaos/*.test.ts';
 
@@ -71,7 +77,7 @@ const ioBound = {
 const serial = { ...ioBound, maxWorkers: 1, sequence: { groupOrder: 2 } };
 
 const onEmbeddedServer = {
-  globalSetup: ['test/integration/embedded/shared.ts'],
+  globalSetup: ['test/integration/support/shared.ts'],
   ...native,
   ...timeouts,
   env: {
@@ -136,21 +142,25 @@ export default defineConfig({
       // The projects of `npm run test:cluster`.
       {
         name: 'external',
-        include: [EXTERNAL, CLUSTER_SUITE],
-        // These files run in the project `cluster` instead.
-        exclude: ['test/integration/any-server/**', 'test/integration/examples/plays*'],
+        // The other files with these suffixes run in the project `cluster` instead.
+        include: ['!(integration)/**/*', `integration/@(${NO_SUBJECT})/**/*`, '**/*.embedded'].map(
+          (files) => `test/${files}.{external,cluster}.test.ts`,
+        ),
+        exclude: ['test/integration/examples/plays*'],
         ...onEmbeddedServer,
         ...ioBound,
       },
       {
         name: 'cluster',
         include: [
-          'test/{cluster,integration/any-server}/**/*.test.ts',
+          'test/cluster/**/*.test.ts',
+          `test/integration/!(${NO_SUBJECT})/**/*.test.ts`,
           'test/integration/examples/{plays*,run.cluster}.test.ts',
         ],
         exclude: [
           TIMING,
           CHAOS,
+          EMBEDDED_ONLY,
           // kine keeps its last 1,000 revisions even after a compaction.
           ...(process.env.LEASEHOLD_TEST_STORAGE === 'kine' ? ['**/compaction.test.ts'] : []),
         ],

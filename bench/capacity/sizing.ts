@@ -16,7 +16,7 @@ const pods = { uid: '7a5d6e7c-3b0f-4b4e-9d2a-5f1c8e6b9a10', name: 'billing-7d9f8
 
 /**
  * Measures how many bytes sessions and locks use in etcd. For the number of requests, see
- * `test/cluster/api/requests.timing.test.ts`.
+ * `test/cluster/api/across-primitives/requests.timing.test.ts`.
  */
 export async function measure(): Promise<Figure[]> {
   // Use a dedicated cluster, so that etcd's metrics cover only this benchmark.

@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { leasePath, readLease } from '../../../harness/cluster/helpers.ts';
 import { chart } from '../../../harness/helm/helm.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
-import { reportEnd } from '../../integration/any-server/kubelet.ts';
+import { reportEnd } from '../../integration/support/kubelet.ts';
 import { useTools } from './fixture.ts';
 import { ChartCluster } from './installed.ts';
 

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
-import { reportEnd } from '../../integration/any-server/kubelet.ts';
+import { reportEnd } from '../../integration/support/kubelet.ts';
 import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { useTools } from './fixture.ts';

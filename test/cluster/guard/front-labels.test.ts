@@ -5,11 +5,7 @@ import { handoverPatch } from '../../../src/protocol/handover-patch.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { settle, settledLease } from '../../../src/protocol/settle.ts';
-import {
-  FRONT,
-  LABELLED_HANDOVERS,
-  serveLongQueue,
-} from '../../integration/any-server/busy-lock.ts';
+import { FRONT, LABELLED_HANDOVERS, serveLongQueue } from '../../integration/crowds/busy-lock.ts';
 import { attack, now } from './attacks.ts';
 import {
   accepted,

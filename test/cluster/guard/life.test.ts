@@ -4,12 +4,12 @@ import { Program, type Finished } from '../../../harness/process/program.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { DAILY_CRON } from '../../support/daily.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
-import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
-import { reportEnd } from '../../integration/any-server/kubelet.ts';
+import { waitForLeader, runCandidate } from '../../integration/elections/elections.ts';
+import { reportEnd } from '../../integration/support/kubelet.ts';
 import {
   operatorEnvironment,
   startSyncedOperator,
-} from '../../integration/any-server/synced-operator.ts';
+} from '../../integration/support/synced-operator.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
 import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import {

@@ -7,7 +7,7 @@ import { entryPatch } from '../../../src/protocol/entry-patch.ts';
 import { microTime } from '../../../src/protocol/lease.ts';
 import { withUntil } from '../../../src/protocol/metadata.ts';
 import { recordIn } from '../../../src/protocol/record.ts';
-import { primitives } from '../../integration/any-server/primitives.ts';
+import { primitives } from '../../integration/across-primitives/primitives.ts';
 import { client, readLease } from '../../../harness/cluster/helpers.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 

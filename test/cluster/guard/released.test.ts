@@ -9,8 +9,8 @@ import { findRelease, RELEASE_DIRECTORY } from '../../../harness/util/released-b
 import * as current from '../../../src/index.ts';
 import { marksIn } from '../../../src/protocol/arrival-marks.ts';
 import { mergePatch } from '../../../src/testing/api-server/patch.ts';
-import { LABELLED_HANDOVERS, serveLongQueue } from '../../integration/any-server/busy-lock.ts';
-import { primitives } from '../../integration/any-server/primitives.ts';
+import { LABELLED_HANDOVERS, serveLongQueue } from '../../integration/crowds/busy-lock.ts';
+import { primitives } from '../../integration/across-primitives/primitives.ts';
 import { mixedCrowd, takeTurns } from '../../release/compatibility/mixed-crowd.ts';
 import { create, entry, lock, session } from './leases.ts';
 import { manyCallers } from './many-callers.ts';

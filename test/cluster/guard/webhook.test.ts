@@ -4,7 +4,7 @@ import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
 import * as current from '../../../src/index.ts';
-import { primitives } from '../../integration/any-server/primitives.ts';
+import { primitives } from '../../integration/across-primitives/primitives.ts';
 import { manyCallers } from './many-callers.ts';
 import { startWebhook } from './webhook.ts';
 

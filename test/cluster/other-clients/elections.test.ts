@@ -8,8 +8,8 @@ import {
 import { client } from '../../../harness/cluster/helpers.ts';
 import { findControllerRuntime, findJavaElector } from '../../../harness/cluster/other-electors.ts';
 import { eventually } from '../../../harness/process/program.ts';
-import { reportEnd } from '../../integration/any-server/kubelet.ts';
-import { startSyncedOperator } from '../../integration/any-server/synced-operator.ts';
+import { reportEnd } from '../../integration/support/kubelet.ts';
+import { startSyncedOperator } from '../../integration/support/synced-operator.ts';
 import { installed, needs } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
 

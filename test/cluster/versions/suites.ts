@@ -21,8 +21,11 @@ export const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
   ],
   conformance: ['test/cluster/conformance/'],
   guard: ['test/cluster/guard/'],
-  real: ['test/cluster/api/', 'test/integration/any-server/'],
+  real: ['test/cluster/api/', 'test/integration/'],
 };
+
+/** The tests in these folders that do not depend on the version of the API server. */
+const EXCLUDED = ['**/*.embedded.*', 'test/integration/{demo,examples,signals}/**'];
 
 export type Suite = (typeof SUITES)[number];
 
@@ -64,6 +67,7 @@ export async function runSuite(
     [
       ...['run', '--project', 'cluster*'],
       ...[...REPORTERS, 'json'].map((reporter) => `--reporter=${reporter}`),
+      ...EXCLUDED.map((pattern) => `--exclude=${pattern}`),
       ...[`--outputFile.json=${report}`, ...FOLDERS[suite]],
     ],
     {

@@ -6,8 +6,8 @@ import { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import type * as Library from '../../../src/index.ts';
 import type * as Testing from '../../../src/testing/index.ts';
-import { BUSY_LOCK, BusyLock } from '../../integration/any-server/busy-lock.ts';
-import { connectionTo } from '../../integration/embedded/connection.ts';
+import { BUSY_LOCK, BusyLock } from '../../integration/crowds/busy-lock.ts';
+import { connectionTo } from '../../integration/support/connection.ts';
 import { PACKAGES } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { beforeAll, expect } from 'vitest';
 import type { Duration, LeaseholdEvent } from '../../../src/index.ts';
 import { TestCluster, type WholeAnswer } from '../../../src/testing/index.ts';
-import { primitives } from '../../integration/any-server/primitives.ts';
+import { primitives } from '../../integration/across-primitives/primitives.ts';
 import type { Requester } from '../../../harness/cluster/helpers.ts';
 
 const virtual = new TestCluster();

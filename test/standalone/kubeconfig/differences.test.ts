@@ -22,7 +22,7 @@ afterEach(() => {
 });
 
 // Each name below selects a kubeconfig from `VARIANTS`, and client-node must not produce its `expected` result. Other
-// tests verify that kubectl (test/integration/embedded/kubectl.external.test.ts) and leasehold
+// tests verify that kubectl (test/integration/kubeconfig/kubectl.embedded.external.test.ts) and leasehold
 // (variants.test.ts) do produce that result.
 it.each([
   'UTF-16, as PowerShell 5 redirects',

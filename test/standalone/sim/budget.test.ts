@@ -16,7 +16,8 @@ function sent(world: World, from: number, process: VirtualProcess): Record<strin
 }
 
 /**
- * This test covers only locks that are held or awaited for a long time. `test/cluster/api/requests.timing.test.ts` counts the
+ * This test covers only locks that are held or awaited for a long time.
+ * `test/cluster/api/across-primitives/requests.timing.test.ts` counts the
  * requests of single operations.
  */
 it('long-running holders and waiters send only renewals and occasional polls', async () => {

@@ -11,7 +11,7 @@ import { leasePath, readLease } from '../../../../harness/cluster/helpers.ts';
 import { PolicyDenials } from '../../../../harness/cluster/policy-denials.ts';
 import { chart } from '../../../../harness/helm/helm.ts';
 import { eventually, type Program } from '../../../../harness/process/program.ts';
-import { reportEnd } from '../../../integration/any-server/kubelet.ts';
+import { reportEnd } from '../../../integration/support/kubelet.ts';
 import { ChartCluster } from '../installed.ts';
 import { gatesOf, namespaceForPods, newPod, podsPath, type Pod } from '../pod-locks/pods.ts';
 import { DISABLED, ENABLED, election, now, type Labels } from './objects.ts';
