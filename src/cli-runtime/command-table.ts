@@ -2,7 +2,7 @@ import type { Facts } from '../inspect/facts.ts';
 
 /**
  * What completion and suggested commands know about each command. A test compares it with the definitions in
- * `src/cli/commands`, which the lower layers and the browser cannot import.
+ * `src/cli/commands.ts`, which the lower layers and the browser cannot import.
  */
 
 interface CommandTraits {

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
-import type { Finding } from '../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../src/admin/commands/doctor/finding.ts';
 import { createJob, untilAttempt, whileTerminating } from './locking-jobs.ts';
 import { fail, finish, lockingTemplate, untilTurn } from './locking-pods.ts';
 import { leasehold } from './node-failures/scenario.ts';

@@ -8,7 +8,7 @@ import { listLeases } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
-import type { RepairRun } from '../../admin/commands/repair-run.ts';
+import type { RepairRun } from '../../admin/repair/repair-run.ts';
 import type { Action } from '../shared/messages.ts';
 
 const DNS_NAME = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { rejectOnAbort } from '../../util/abort.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { warnIfNamespaceMissing } from '../../admin/commands/not-found-hints.ts';
+import { warnIfNamespaceMissing } from '../../admin/locks/not-found-hints.ts';
 import { exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';

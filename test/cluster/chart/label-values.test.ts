@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Finding } from '../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 import { LABEL_VALUES, type LabelledKind } from '../../../src/diagnosis/label-values.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { chart } from '../../../harness/helm/helm.ts';

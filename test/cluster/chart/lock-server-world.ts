@@ -1,4 +1,4 @@
-import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
+import { ServerMetrics } from '../../../src/cli/commands/server/metrics.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import type { Scrape } from './prometheus.ts';
 

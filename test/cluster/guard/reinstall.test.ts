@@ -6,7 +6,7 @@ import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { isBefore, serverVersion } from '../../../harness/cluster/version.ts';
 import { chart, root } from '../../../harness/helm/helm.ts';
-import type { Finding } from '../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { useTools } from '../chart/fixture.ts';
 import { ChartCluster, leasehold } from '../chart/installed.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ELECTION, LOCK, withTtl } from '../../../harness/pods/holders/kinds.ts';
 import { taintOutOfService, untilUnreachable } from '../../../harness/pods/two-nodes.ts';
 import type { World } from '../../../harness/pods/world.ts';
-import type { Finding } from '../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 import {
   expectNoOverlap,
   leasehold,

@@ -1,8 +1,8 @@
 // @module-tag long
 import { describe, expect, test } from 'vitest';
 import { MAIN, Program, type Finished } from '../../../harness/process/program.ts';
-import { reservationIdentity } from '../../../src/admin/reservations/identity.ts';
-import { reserve as reserveLock } from '../../../src/admin/reservations/reserve.ts';
+import { reservationIdentity } from '../../../src/admin/commands/reserve/identity.ts';
+import { reserve as reserveLock } from '../../../src/admin/commands/reserve/reserve.ts';
 import { ClientCore } from '../../../src/client/client-core.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import { Principal } from '../../../src/kube/principal.ts';

@@ -8,7 +8,7 @@ import type { Method } from '../../../harness/cluster/client.ts';
 import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { fieldsFrom } from '../../../harness/docs/tables.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
-import type { Finding } from '../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
 import {
   RESERVATION_LABEL,

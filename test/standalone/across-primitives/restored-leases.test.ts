@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { description } from '../../../src/admin/output/description.ts';
+import { description } from '../../../src/admin/commands/describe/description.ts';
 import { Leasehold } from '../../../src/client/leasehold.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
-import { isCi } from '../../../src/cli/commands/wait-messages.ts';
-import { WaitReporter } from '../../../src/cli/commands/wait-reporter.ts';
+import { isCi } from '../../../src/cli/commands/exec/wait-messages.ts';
+import { WaitReporter } from '../../../src/cli/commands/exec/wait-reporter.ts';
 import { runReserve } from '../sim/life/reservation-commands.ts';
 import { MINUTE, must, outcomeOf } from '../support/world/helpers.ts';
 import { World } from '../support/world/world.ts';

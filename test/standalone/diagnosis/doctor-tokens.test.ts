@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { checkTokens, judgeTokens } from '../../../src/admin/doctor/check-tokens.ts';
+import { checkTokens, judgeTokens } from '../../../src/admin/commands/doctor/check-tokens.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { clusterOf } from '../../../src/testing/connect-to-server.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';

@@ -1,22 +1,26 @@
 import { describe, expect, it } from 'vitest';
-import { checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
-import { judgeGuard } from '../../../src/admin/doctor/check-guard.ts';
-import { checkTtl, latencyOf, rateLatency } from '../../../src/admin/doctor/check-latency.ts';
-import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
+import { checkDeadlocks, checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
+import { judgeGuard } from '../../../src/admin/commands/doctor/check-guard.ts';
+import {
+  checkTtl,
+  latencyOf,
+  rateLatency,
+} from '../../../src/admin/commands/doctor/check-latency.ts';
+import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
 import {
   checkLockServers,
   recoveryOf,
   limitWarnings,
-} from '../../../src/admin/doctor/check-lock-servers.ts';
+} from '../../../src/admin/commands/doctor/check-lock-servers.ts';
 import { withPublished } from '../../../src/protocol/election-lease.ts';
-import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
-import { judgePermissions } from '../../../src/admin/doctor/check-permissions.ts';
+import { judgeOperator } from '../../../src/admin/commands/doctor/check-operator.ts';
+import { judgePermissions } from '../../../src/admin/commands/doctor/check-permissions.ts';
 import {
   checkClock,
   checkProgram,
   checkVersion,
   type VersionProbe,
-} from '../../../src/admin/doctor/check-server.ts';
+} from '../../../src/admin/commands/doctor/check-server.ts';
 import { blockingSessions } from '../../../src/inspect/observe-lock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import type { PartitionStats } from '../../../src/lock-server/server/queries.ts';

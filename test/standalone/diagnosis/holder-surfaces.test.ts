@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
-import { description } from '../../../src/admin/output/description.ts';
+import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
+import { description } from '../../../src/admin/commands/describe/description.ts';
 import { actionOn } from '../../../src/dashboard/server/actions.ts';
 import { Dashboard } from '../../../src/dashboard/server/dashboard.ts';
 import type {

@@ -1,6 +1,6 @@
 /** After a remedy, the problem stays away while the controllers run on, and work that ran alone still does. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { listing } from '../../../src/admin/output/listing.ts';
+import { listing } from '../../../src/admin/commands/ls/listing.ts';
 import type { Command } from '../../../src/diagnosis/problem.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { JobLockWorld, SCOPE } from '../pod-locks/job-lock-world.ts';

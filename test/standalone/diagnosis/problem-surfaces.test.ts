@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
-import { checkLockServers } from '../../../src/admin/doctor/check-lock-servers.ts';
-import { checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
-import { checkReservations } from '../../../src/admin/doctor/check-reservations.ts';
+import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
+import { checkLockServers } from '../../../src/admin/commands/doctor/check-lock-servers.ts';
+import { checkDeadlocks, checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
+import { checkReservations } from '../../../src/admin/commands/doctor/check-reservations.ts';
 import { commandText } from '../../../src/cli-runtime/output/command-line.ts';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';

@@ -1,8 +1,8 @@
 // @module-tag long
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
-import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
+import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
+import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
 import { commandText } from '../../../src/cli-runtime/output/command-line.ts';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';

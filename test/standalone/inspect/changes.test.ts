@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { changeLine } from '../../../src/admin/output/change-line.ts';
+import { changeLine } from '../../../src/admin/commands/watch/change-line.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { ChangeTracker } from '../../../src/inspect/changes.ts';
 import { factsOf } from '../../../src/inspect/facts.ts';

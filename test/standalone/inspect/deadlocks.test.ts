@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { deadlockLines } from '../../../src/admin/output/listing.ts';
+import { deadlockLines } from '../../../src/admin/commands/ls/listing.ts';
 import { WAITS_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
 import { formatWaits, type WaitKind } from '../../../src/protocol/waits.ts';
 import { deadlocksIn } from '../../../src/inspect/deadlocks.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { serverLockFacts, placeholderSession } from '../../../src/inspect/served.ts';
-import { listing } from '../../../src/admin/output/listing.ts';
+import { listing } from '../../../src/admin/commands/ls/listing.ts';
 import type { SessionFacts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { EntryInfo, LockSnapshot } from '../../../src/lock-server/server/queries.ts';

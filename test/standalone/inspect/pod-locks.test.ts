@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
-import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
-import { checkPodLocks } from '../../../src/admin/doctor/check-pod-locks.ts';
-import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
-import { description } from '../../../src/admin/output/description.ts';
+import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
+import { judgeOperator } from '../../../src/admin/commands/doctor/check-operator.ts';
+import { checkPodLocks } from '../../../src/admin/commands/doctor/check-pod-locks.ts';
+import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
+import { description } from '../../../src/admin/commands/describe/description.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { actionsOf } from '../../../src/dashboard/server/actions.ts';
 import { factsOf } from '../../../src/inspect/facts.ts';

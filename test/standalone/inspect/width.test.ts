@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { changeLine } from '../../../src/admin/output/change-line.ts';
-import { description } from '../../../src/admin/output/description.ts';
+import { changeLine } from '../../../src/admin/commands/watch/change-line.ts';
+import { description } from '../../../src/admin/commands/describe/description.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { hangingLines } from '../../../src/cli-runtime/output/wrapped.ts';
 import { widthOf } from '../../../src/cli-runtime/output/text.ts';

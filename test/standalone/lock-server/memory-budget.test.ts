@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { memoryLimitOf } from '../../../src/cli/lock-server/memory-limit.ts';
+import { memoryLimitOf } from '../../../src/cli/commands/server/memory-limit.ts';
 import { MemoryBudget } from '../../../src/lock-server/server/memory-budget.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { serveIfReachable } from '../../../src/cli/lock-server/reachability.ts';
+import { serveIfReachable } from '../../../src/cli/commands/server/reachability.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { StatusEntry } from '../../../src/index.ts';
 import type { ChannelListener, Endpoint } from '../../../src/lock-server/server/network.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { checkOperator } from '../../../src/admin/doctor/check-operator.ts';
-import { checkPodLocks } from '../../../src/admin/doctor/check-pod-locks.ts';
+import { checkOperator } from '../../../src/admin/commands/doctor/check-operator.ts';
+import { checkPodLocks } from '../../../src/admin/commands/doctor/check-pod-locks.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
 import { noResponse } from '../../../src/kube/outcome.ts';

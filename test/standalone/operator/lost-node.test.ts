@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { checkLostNodes } from '../../../src/admin/doctor/check-lost-nodes.ts';
-import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
+import { checkLostNodes } from '../../../src/admin/commands/doctor/check-lost-nodes.ts';
+import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { operatorLog } from '../../../src/operator/events/log.ts';
 import {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
+import { ServerMetrics } from '../../../src/cli/commands/server/metrics.ts';
 import { SidecarMetrics } from '../../../src/sidecar/metrics.ts';
 import { noResponse, type Outcome } from '../../../src/kube/outcome.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';

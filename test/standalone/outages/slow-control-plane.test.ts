@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { checkElections } from '../../../src/admin/doctor/check-elections.ts';
+import { checkElections } from '../../../src/admin/commands/doctor/check-elections.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { electionTimes, type ElectionOptions } from '../../../src/primitives/election/options.ts';
 import { READS, type SentRequest } from '../sim/world/network.ts';

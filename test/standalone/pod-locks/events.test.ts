@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { reserve } from '../../../src/admin/reservations/reserve.ts';
-import { unreserve } from '../../../src/admin/reservations/unreserve.ts';
+import { reserve } from '../../../src/admin/commands/reserve/reserve.ts';
+import { unreserve } from '../../../src/admin/commands/reserve/unreserve.ts';
 import { ClientCore } from '../../../src/client/client-core.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { podLockNotices } from '../../../src/operator/events/pod-lock-notices.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
-import { checkLostNodes } from '../../../src/admin/doctor/check-lost-nodes.ts';
-import { checkPodLocks } from '../../../src/admin/doctor/check-pod-locks.ts';
-import { readPodEvidence } from '../../../src/admin/doctor/pod-evidence.ts';
+import { checkLostNodes } from '../../../src/admin/commands/doctor/check-lost-nodes.ts';
+import { checkPodLocks } from '../../../src/admin/commands/doctor/check-pod-locks.ts';
+import { readPodEvidence } from '../../../src/admin/commands/doctor/pod-evidence.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import { unknown } from '../sim/world/responses.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { readPodEvidence } from '../../../src/admin/doctor/pod-evidence.ts';
+import { readPodEvidence } from '../../../src/admin/commands/doctor/pod-evidence.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import type { PodLockProblemKind } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';

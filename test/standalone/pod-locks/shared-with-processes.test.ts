@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { changeLine } from '../../../src/admin/output/change-line.ts';
+import { changeLine } from '../../../src/admin/commands/watch/change-line.ts';
 import { unlistedPodsText } from '../../../src/admin/output/pod-lines.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { LiveView } from '../../../src/inspect/live-view.ts';

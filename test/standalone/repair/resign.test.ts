@@ -7,7 +7,7 @@ import {
   findLeader,
   forceResign,
   type ResignWriteResult,
-} from '../../../src/admin/repair/resign.ts';
+} from '../../../src/admin/commands/resign/resign.ts';
 import { electionAnnotations } from '../support/notes-of.ts';
 import type { Fault } from '../sim/world/network.ts';
 import {

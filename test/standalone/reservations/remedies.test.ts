@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
-import { checkReservations } from '../../../src/admin/doctor/check-reservations.ts';
-import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
-import type { ReserveRequest } from '../../../src/admin/reservations/reserve.ts';
+import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
+import { checkReservations } from '../../../src/admin/commands/doctor/check-reservations.ts';
+import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
+import type { ReserveRequest } from '../../../src/admin/commands/reserve/reserve.ts';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';

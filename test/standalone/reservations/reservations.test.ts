@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import {
   presentOwners,
   type PresentOwners,
-} from '../../../src/admin/reservations/present-owners.ts';
-import type { ReserveRequest, ReserveResult } from '../../../src/admin/reservations/reserve.ts';
+} from '../../../src/admin/commands/reserve/present-owners.ts';
+import type { ReserveRequest, ReserveResult } from '../../../src/admin/commands/reserve/reserve.ts';
 import { RESERVED_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
 import { isEndless } from '../../../src/protocol/reservation.ts';
 import { runReserve, runUnreserve } from '../sim/life/reservation-commands.ts';

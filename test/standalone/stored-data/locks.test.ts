@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { unreserve } from '../../../src/admin/reservations/unreserve.ts';
+import { unreserve } from '../../../src/admin/commands/reserve/unreserve.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { readRequest } from '../../../src/sidecar/request.ts';

@@ -1,5 +1,5 @@
-import { description } from '../../../src/admin/output/description.ts';
-import { listing } from '../../../src/admin/output/listing.ts';
+import { description } from '../../../src/admin/commands/describe/description.ts';
+import { listing } from '../../../src/admin/commands/ls/listing.ts';
 import { formatEntry, parseEntry, type Entry } from '../../../src/protocol/entry.ts';
 import { microTime, type Lease } from '../../../src/protocol/lease.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';

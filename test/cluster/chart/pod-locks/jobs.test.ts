@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Finding } from '../../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../../src/admin/commands/doctor/finding.ts';
 import type { WorkloadKind } from '../../../../src/diagnosis/workloads/workload.ts';
 import { ACQUIRED_CONDITION, TIMEOUT_REASON } from '../../../../src/protocol/pod-lock/job.ts';
 import { LOCK_LABEL, NOT_A_JOB, parseRequest } from '../../../../src/protocol/pod-lock/request.ts';

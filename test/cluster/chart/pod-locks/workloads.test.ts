@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Finding } from '../../../../src/admin/doctor/finding.ts';
+import type { Finding } from '../../../../src/admin/commands/doctor/finding.ts';
 import { remedyText } from '../../../../src/diagnosis/problem.ts';
 import { mentionsLeasehold } from '../../../../src/diagnosis/workloads/keys.ts';
 import { workloadProblems } from '../../../../src/diagnosis/workloads/problems.ts';

@@ -7,7 +7,7 @@ import {
   releaseHolder,
   notifyHolder,
 } from '../../../../src/admin/repair/release-by-force.ts';
-import { requestResignation, findLeader } from '../../../../src/admin/repair/resign.ts';
+import { requestResignation, findLeader } from '../../../../src/admin/commands/resign/resign.ts';
 import { revoke, settleLocks } from '../../../../src/session/revoke.ts';
 import { readSession } from '../../../../src/session/liveness/session-state.ts';
 import type { Dice } from '../world/dice.ts';

@@ -2,12 +2,12 @@ import {
   reserve,
   type ReserveRequest,
   type ReserveResult,
-} from '../../../../src/admin/reservations/reserve.ts';
+} from '../../../../src/admin/commands/reserve/reserve.ts';
 import {
   deleteSessions,
   unreserve,
   type Unreserved,
-} from '../../../../src/admin/reservations/unreserve.ts';
+} from '../../../../src/admin/commands/reserve/unreserve.ts';
 import { leaseName } from '../../../../src/protocol/lease-name.ts';
 import type { VirtualProcess } from '../world/process.ts';
 

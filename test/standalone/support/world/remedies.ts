@@ -3,7 +3,7 @@ import {
   notifyHolder,
   releaseHolder,
 } from '../../../../src/admin/repair/release-by-force.ts';
-import { deleteSessions, unreserve } from '../../../../src/admin/reservations/unreserve.ts';
+import { deleteSessions, unreserve } from '../../../../src/admin/commands/reserve/unreserve.ts';
 import { deleteRevokedSession, revoke, settleLocks } from '../../../../src/session/revoke.ts';
 import type { RemedyStep } from '../../../../src/diagnosis/problem.ts';
 import { writeReleaseRequests } from '../../../../src/primitives/lock/release-request.ts';

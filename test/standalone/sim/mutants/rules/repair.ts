@@ -4,7 +4,7 @@ export const repair: Rules = {
   'resign-another-term': {
     rule: 'a compare-and-swap on what the person saw. After a conflict, the command retries only if its target',
     without: 'The leader has changed meanwhile, and the new one is asked or forced to resign.',
-    file: 'src/admin/repair/resign.ts',
+    file: 'src/admin/commands/resign/resign.ts',
     find: `
       termOf(lease) === termOf(shown) &&
       lease.spec?.acquireTime === shown.spec?.acquireTime

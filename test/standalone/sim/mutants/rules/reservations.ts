@@ -16,7 +16,7 @@ export const reservations: Rules = {
   'metadata-makes-a-reservation': {
     rule: 'only if its session has the label',
     without: '`unreserve` revokes a running program that has the same owner in its metadata.',
-    file: 'src/admin/reservations/runs.ts',
+    file: 'src/admin/commands/reserve/runs.ts',
     find: 'if (hasReservationLabel(session))',
     replace: '',
     shownBy,
@@ -32,7 +32,7 @@ export const reservations: Rules = {
   'cancelled-run-queues-again': {
     rule: 'it fails instead of queueing again',
     without: 'A pipeline reserves the lock after its last step has run `unreserve`.',
-    file: 'src/admin/reservations/reserve.ts',
+    file: 'src/admin/commands/reserve/reserve.ts',
     find: "session.signal.addEventListener('abort',",
     replace: "new AbortController().signal.addEventListener('abort',",
     shownBy,
@@ -40,7 +40,7 @@ export const reservations: Rules = {
   'each-run-converts': {
     rule: 'Each waits until those with an earlier grant are converted or revoked',
     without: 'One owner keeps several permits.',
-    file: 'src/admin/reservations/reserve.ts',
+    file: 'src/admin/commands/reserve/reserve.ts',
     find: 'earlier.length === 0',
     replace: 'true',
     shownBy: { scenario: 'reservations', seeds: [1, 12], breaks: ['two-holders', 'fence'] },
@@ -56,7 +56,7 @@ export const reservations: Rules = {
   'revoked-session-is-converted': {
     rule: 'It never converts a revoked session',
     without: 'The run prints a token, while a waiter removes its entry.',
-    file: 'src/admin/reservations/conversion.ts',
+    file: 'src/admin/commands/reserve/conversion.ts',
     find: '|| isSessionRevoked(lease)',
     replace: '',
     also: [{ find: '!isSessionRevoked(session) &&', replace: '' }],
@@ -65,7 +65,7 @@ export const reservations: Rules = {
   'conversion-ignores-the-response': {
     rule: 'admission has left the stored session endless and labelled',
     without: 'A webhook caps the TTL, and the reservation expires after its token was printed.',
-    file: 'src/admin/reservations/conversion.ts',
+    file: 'src/admin/commands/reserve/conversion.ts',
     find: '&& isIntact(stored)',
     replace: '',
     shownBy,
@@ -73,7 +73,7 @@ export const reservations: Rules = {
   'conversion-ignores-the-record': {
     rule: 'prints the token only if its entry is still a holder',
     without: 'The run prints a token for a lock that was taken from it by force.',
-    file: 'src/admin/reservations/conversion.ts',
+    file: 'src/admin/commands/reserve/conversion.ts',
     find: 'record?.holders.some(({ sessionUid }) => sessionUid === uid)',
     replace: 'isConverted',
     shownBy,
@@ -81,7 +81,7 @@ export const reservations: Rules = {
   'unknown-conversion-has-failed': {
     rule: 'neither a signal nor an error makes the run release the lock',
     without: 'The run revokes a reservation whose token another run has printed.',
-    file: 'src/admin/reservations/conversion.ts',
+    file: 'src/admin/commands/reserve/conversion.ts',
     find: 'outcomes.some(mayBeStored)',
     replace: 'false',
     shownBy,
@@ -89,7 +89,7 @@ export const reservations: Rules = {
   'unreserve-skips-unconverted-runs': {
     rule: 'including those that are not converted',
     without: 'A delayed conversion reserves the lock after `unreserve` has succeeded.',
-    file: 'src/admin/reservations/unreserve.ts',
+    file: 'src/admin/commands/reserve/unreserve.ts',
     find: '() => true',
     replace: 'wasConverted',
     shownBy,
@@ -97,7 +97,7 @@ export const reservations: Rules = {
   'unreserve-ends-any-owner': {
     rule: 'revokes the session of each run of its owner',
     without: 'Another owner loses its reservation, and does not notice.',
-    file: 'src/admin/reservations/runs.ts',
+    file: 'src/admin/commands/reserve/runs.ts',
     find: 'statedOwner(one) === owner',
     replace: 'true',
     shownBy,

@@ -1,0 +1,58 @@
+import { Option, type Command } from 'commander';
+import { addClusterOptions } from '../../../cli-runtime/connection-options.ts';
+import { plainExitCodesHelp } from '../../../cli-runtime/exit-codes.ts';
+import type { DescribeFlags } from './run.ts';
+
+const MANUAL = `
+Shows the details of one lock, election, schedule or session, and what you can
+do about it: the holder or leader, since when, and whether its process is alive;
+the waiters, in queue order; and for a schedule, when the job runs and how its
+last run ended.
+
+The name is the one that applications use, or the name of the Lease. If several
+match, a lock comes first, then an election, then a session. A lock that nobody
+holds or waits for has no Lease, so there is nothing to describe.
+
+TYPE/NAME works as in kubectl, for lease, pod, job and cronjob. For a Pod, Job
+or CronJob, the command shows what its Pods and their programs hold or wait for,
+except on lock servers. A lock whose name has this form comes first.
+
+'since' comes from the holder's or waiter's clock, and ages are computed with
+the API server's clock. A process considers its locks lost when a fifth of the
+TTL is left.
+
+Without --server the command is read-only, and must be able to list Leases. It
+shows Events if you can list them, and the holders' nodes if you can get Pods.
+With --server it connects to that lock server, and needs an application's Role.
+
+Examples
+  leasehold describe invoices -n billing
+  leasehold describe job/backup
+  leasehold describe 'nightly report / EU'
+  leasehold describe order-17 --server orders
+  leasehold describe billing-x2kq4-1f9a3c21 -o json | jq '.holds'
+
+`;
+
+const EXIT_CODES = plainExitCodesHelp([
+  ['66', 'there is no Lease, Pod, Job or CronJob with this name'],
+]);
+
+export function addDescribeCommand(program: Command): void {
+  const command = program
+    .command('describe')
+    .summary('show details of a lock, election, Pod or Job')
+    .description('Shows the details of a lock, election or session, or the locks of a Pod or Job.')
+    .usage('NAME | TYPE/NAME [options]')
+    .argument('<name>', 'a lock, an election, a session, or TYPE/NAME')
+    .addOption(
+      new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
+    )
+    .option('--server <name>', 'name of the lock server that manages the lock');
+  addClusterOptions(command)
+    .addHelpText('after', MANUAL + EXIT_CODES)
+    .action(async (name: string, flags: DescribeFlags) => {
+      const { describe } = await import('./run.ts');
+      process.exitCode = await describe(name, flags);
+    });
+}

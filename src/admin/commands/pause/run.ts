@@ -1,0 +1,82 @@
+import { LeaseholdError } from '../../../util/errors.ts';
+import { unlessNotFound } from '../../../kube/status-error.ts';
+import { recordIn } from '../../../protocol/record.ts';
+import { checkReason } from '../../../protocol/metadata.ts';
+import { leaseName } from '../../../protocol/lease-name.ts';
+import { isPaused, type ScheduleRecord } from '../../../protocol/schedule.ts';
+import { pauseView } from '../../../inspect/schedule-view.ts';
+import { findJob, setPaused } from '../../../primitives/schedule/pause-and-trigger.ts';
+import { cmd } from '../../../cli-runtime/output/command-line.ts';
+import { pauseText } from '../../output/schedule-lines.ts';
+import type { RepairFlags } from '../../repair/options.ts';
+import { repair, type RepairRun } from '../../repair/repair-run.ts';
+import { resumeLock } from '../resize/run.ts';
+import { type JobAction, withJob, show, reportDeleted } from '../../repair/jobs.ts';
+
+export interface PauseFlags extends RepairFlags {
+  readonly reason?: string;
+}
+
+/** `leasehold pause` and `leasehold resume`. The latter also resumes a paused lock. */
+export function runPause(name: string, flags: PauseFlags, isPause: boolean): Promise<number> {
+  const { reason: given = '' } = flags;
+  checkReason(given);
+  const onJob: JobAction = async (run, { record, now }) => {
+    run.about(isPause ? 'Pause' : 'Resumption', {
+      job: name,
+      ...(isPause ? { reason: given } : {}),
+    });
+    if (isPaused(record) === isPause) return reportAlready(run, name, isPause, record);
+    show(run, name, { record, now });
+    run.paragraph(
+      isPause
+        ? 'Scheduled runs are skipped until you resume the job. A run in progress continues.'
+        : 'The job runs at its next scheduled time. Skipped runs are not caught up.',
+    );
+    const declined = await run.confirm(isPause ? 'Pause it?' : 'Resume it?');
+    if (declined !== undefined) return declined;
+    const reason = run.reason(given);
+    const pausedBy = isPause ? { by: await run.user(), reason: reason || undefined } : undefined;
+    const change = await setPaused(run.casContext, record.lease.metadata.name, now(), pausedBy);
+    if (change === 'missing') return reportDeleted(run, name);
+    if (change === 'already') {
+      const current = await findJob(run.casContext, record.lease.metadata.name);
+      return reportAlready(run, name, isPause, current?.record ?? record);
+    }
+    run.line(
+      isPause
+        ? `Job ${name} is paused. To resume it: ${cmd`leasehold resume ${name} -n ${run.namespace}`}`
+        : `Job ${name} is resumed. To run it now: ${cmd`leasehold trigger ${name} -n ${run.namespace}`}`,
+    );
+    const eventWritten = await run.note(record.lease, {
+      type: 'Normal',
+      reason: isPause ? 'Paused' : 'Resumed',
+      message: `the job was ${isPause ? 'paused' : 'resumed'} by leasehold ${isPause ? 'pause' : 'resume'}${reason === '' ? '' : `: ${reason}`}`,
+    });
+    await run.report({ result: isPause ? 'paused' : 'resumed', eventWritten });
+    return 0;
+  };
+  return repair(flags, async (run) => {
+    const read = unlessNotFound(await run.casContext.api.get(leaseName(name).lease), `job ${name}`);
+    const lock = recordIn(read?.body);
+    if (!lock) return withJob(run, name, onJob);
+    if (!isPause) return resumeLock(run, name, lock);
+    throw new LeaseholdError(
+      'FOREIGN_LEASE',
+      `${name} is a lock, not a job. To pause it: ${cmd`leasehold resize ${name} --permits 0 -n ${run.namespace}`}`,
+    );
+  });
+}
+
+async function reportAlready(
+  run: RepairRun,
+  name: string,
+  isPause: boolean,
+  record: ScheduleRecord,
+): Promise<number> {
+  const state = isPause ? 'paused already' : 'not paused';
+  const paused = isPause ? pauseText(pauseView(record)) : '';
+  run.line(`Nothing was changed: job ${name} is ${state}${paused === '' ? '' : `, ${paused}`}.`);
+  await run.report({ result: 'already' });
+  return 0;
+}

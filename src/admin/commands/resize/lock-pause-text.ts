@@ -1,0 +1,34 @@
+import { cmd } from '../../../cli-runtime/output/command-line.ts';
+import { isQuotable } from '../../../cli-runtime/output/escape.ts';
+import { counted } from '../../../util/text.ts';
+import type { SemaphoreSnapshot } from '../../../primitives/lock/resize.ts';
+import type { RepairRun } from '../../repair/repair-run.ts';
+
+/** Shows a lock that is about to be paused or resumed. It need not be a semaphore, so permits are left out. */
+export function showLock(run: RepairRun, { name, record }: SemaphoreSnapshot, queue: string): void {
+  run.line(`Lock ${name.original} in namespace ${run.namespace}`);
+  const held = record
+    ? `by ${counted(record.holders.length, 'holder')}`
+    : 'no: it has no Lease. If you expected a holder, check the name and -n';
+  run.facts([
+    ['held', held],
+    ['queue', queue],
+  ]);
+}
+
+/** Says whom a pause does not stop. */
+export function pauseExceptions({ stated }: SemaphoreSnapshot): string {
+  return `The pause blocks all Pods that wait for this lock. Programs that use it as a semaphore are blocked only if they are configured with ${counted(stated, 'permit')} (for another number, pass --stated). A current holder can still pass the lock on within its own process.`;
+}
+
+/** The command that undoes a pause. It restores an earlier resize, which the pause has replaced. */
+export function resumeCommand(
+  { name, stated, limit }: SemaphoreSnapshot,
+  namespace: string,
+): string {
+  // A paused lock has a Lease, whose name also works in a shell that cannot quote unprintable characters.
+  const target = isQuotable(name.original) ? name.original : name.lease;
+  return limit === stated || limit === 0
+    ? cmd`leasehold resume ${target} -n ${namespace}`
+    : cmd`leasehold resize ${target} --permits ${String(limit)} -n ${namespace}`;
+}

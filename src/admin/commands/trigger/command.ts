@@ -1,0 +1,42 @@
+import type { Command } from 'commander';
+import { addRepair } from '../../repair/options.ts';
+
+const MANUAL = `
+Makes one of the job's processes run it once, immediately, outside of its
+schedule. The command waits until the run has started, and prints its process.
+It does not wait for the run to finish: see 'leasehold describe'.
+
+With --tick, the work gets that tick instead of the current time. Use it to make
+up for a missed or failed run. It must be a past tick of the job's schedule.
+
+If the job is already running, the new run starts afterwards. If it cannot start
+within a minute, the request is withdrawn. You can also trigger a paused job.
+
+Needs get and update on leases, and create on events to write an Event on the
+Lease.
+
+Examples
+  leasehold trigger nightly-report
+  leasehold trigger nightly-report --tick 2026-11-21T02:00:00Z
+  leasehold trigger nightly-report -n billing --yes -o json
+
+`;
+
+export function addTriggerCommand(program: Command): void {
+  const command = program
+    .command('trigger')
+    .summary('run a scheduled job once, now')
+    .description('Runs a scheduled job once, now, in one of the processes that schedule it.')
+    .usage('NAME [options]')
+    .argument('<name>', 'the job')
+    .option(
+      '--tick <time>',
+      'the past tick to run, such as 2026-11-21T02:00:00Z (default: the current time)',
+    );
+  addRepair(
+    command,
+    MANUAL,
+    [['76', 'no process started the run within a minute, so the request was withdrawn']],
+    async () => (await import('./run.ts')).runTrigger,
+  );
+}

@@ -1,0 +1,14 @@
+import { InvalidArgumentError } from 'commander';
+import type { ExitCodeHelp } from './exit-codes.ts';
+import { isPermits } from '../protocol/permits.ts';
+
+export const PERMITS_EXIT_CODE: ExitCodeHelp = [
+  '70',
+  'others use the lock with different --permits, the API server has sent an unexpected response, or leasehold itself failed',
+];
+
+/** Parses the value of `--permits`. */
+export function permitsOf(text: string): number {
+  if (/^\d+$/.test(text) && isPermits(Number(text))) return Number(text);
+  throw new InvalidArgumentError('Use a whole number from 1 to 1000000.');
+}
