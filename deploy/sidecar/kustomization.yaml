@@ -1,5 +1,5 @@
 # Adds `leasehold sidecar` to all workloads without the label leasehold.dev/sidecar: 'false', and its Role.
-# For the differences to `opt-in`, see docs/guides/sidecar.md#sidecar.
+# For the differences to `opt-in`, see docs/guides/sidecar.md#add-it-to-a-pod.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

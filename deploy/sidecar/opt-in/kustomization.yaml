@@ -1,4 +1,4 @@
-# Adds `leasehold sidecar` to the workloads with the label leasehold.dev/sidecar: 'true'. See docs/guides/sidecar.md#sidecar.
+# Adds `leasehold sidecar` to the workloads with the label leasehold.dev/sidecar: 'true'. See docs/guides/sidecar.md#add-it-to-a-pod.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
