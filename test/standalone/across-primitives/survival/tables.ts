@@ -25,7 +25,7 @@ const frequentJob = drivers.job({ every: TICK });
 const RARE = { cron: '17,37,57 * * * *' };
 
 export function faultTable(ttl: number, waiterTtl = ttl): [string, drivers.Driver, Promises][] {
-  // The bounds of docs/protocol/outages.md and death.md. The other rows follow the guide of their primitive.
+  // The bounds of docs/protocol/outages.md and sessions.md. The other rows follow the guide of their primitive.
   const lock: Promises = {
     death: { within: ttl + 8 * SECOND, firstRun: /TIMEOUT.*seems dead/ },
     provenDeath: { within: 3 * SECOND },
