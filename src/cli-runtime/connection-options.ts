@@ -4,8 +4,9 @@ import type { InternalOptions } from '../client/connect.ts';
 import type { ClusterChoice, Overrides, PodPolicy } from '../kube/cluster.ts';
 import type { LeaseholdEvent } from '../util/events.ts';
 import type { ConnectOptions, Leasehold } from '../index.ts';
-import { withConnectionFlags } from './output/command-line.ts';
+import { messageText } from './output/command-line.ts';
 import { printMessage, printApiWarning, writeError } from './stderr.ts';
+import { messageOfEvent } from '../util/message.ts';
 
 export interface ClusterFlags extends ClusterChoice, Overrides {}
 
@@ -124,19 +125,19 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
       );
     } else if (event.type === 'api-trouble' && event.error !== lastError) {
       lastError = event.error;
-      printMessage(withConnectionFlags(event.error));
+      printMessage(messageText(messageOfEvent(event)));
     } else if (event.type === 'close-recovers') {
       const seconds = String(Math.ceil(event.freeInMs / 1_000));
       printMessage(`timed out: the holder of lock ${event.lock} seems dead`);
       printMessage(`staying for ${seconds} s to free the lock for the next run`);
     } else if (event.type === 'long-wait' && event.reservedBy !== undefined) {
-      printMessage(withConnectionFlags(`waiting for lock ${event.lock}: ${event.why}`));
+      printMessage(`waiting for lock ${event.lock}: ${messageText(messageOfEvent(event))}`);
     } else if (event.type === 'api-warning') {
       printApiWarning(event.warning);
     } else if (event.type === 'container-unknown') {
       printOnce(`warning: ${event.warning}`);
     } else if (event.type === 'shard-failed') {
-      printOnce(withConnectionFlags(event.error));
+      printOnce(messageText(messageOfEvent(event)));
     } else if (event.type === 'unreadable') {
       printOnce(`Lease ${event.lease}: ${event.detail}`);
     }

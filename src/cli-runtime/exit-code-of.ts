@@ -1,10 +1,11 @@
 import { isLeaseholdError } from '../util/errors.ts';
 import { explanationOf } from '../util/explanation.ts';
 import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from './exit-codes.ts';
-import { withConnectionFlags } from './output/command-line.ts';
+import { messageText } from './output/command-line.ts';
 import { oneLine } from './output/escape.ts';
 import { SignalHandling } from './signal-receiver.ts';
 import { printLines, printMessage } from './stderr.ts';
+import { messageOfError } from '../util/message.ts';
 
 /** Prints why the child command could not be started, and returns the exit code. */
 export function notStarted(
@@ -47,7 +48,7 @@ export function exitCodeOfError(error: unknown): number {
     return error.exitCode;
   }
   if (isLeaseholdError(error)) {
-    printMessage(withConnectionFlags(oneLine(error.message)));
+    printMessage(oneLine(messageText(messageOfError(error))));
     return EXIT_OF_ERROR[error.code];
   }
   if (isAddressFailure(error)) {

@@ -1,6 +1,5 @@
 import { write, writeSync } from 'node:fs';
 import { onceEach } from '../util/once-each.ts';
-import { withProgramName } from './invocation.ts';
 import { printable } from './output/escape.ts';
 
 /** Text for stderr that is queued until the write in progress has completed. */
@@ -15,7 +14,7 @@ export function printMessage(message: string): void {
 
 /** Like {@link printMessage}, for a message of several lines. */
 export function printLines(lines: readonly string[]): void {
-  writeError(`leasehold: ${withProgramName(lines.map(printable).join('\n'))}\n`);
+  writeError(`leasehold: ${lines.map(printable).join('\n')}\n`);
 }
 
 /** Prints an API server warning like kubectl does. Each distinct warning is printed once. */

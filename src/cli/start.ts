@@ -4,11 +4,12 @@ import { exit } from '../cli-runtime/exit.ts';
 import { EXIT } from '../cli-runtime/exit-codes.ts';
 import { COMMANDS } from './commands.ts';
 import { prepareArguments } from './prepare-arguments.ts';
-import { isLocal, setProgramName } from '../cli-runtime/invocation.ts';
+import { isLocal } from '../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../cli-runtime/exit-code-of.ts';
 import { printable } from '../cli-runtime/output/escape.ts';
 import { print, flushStdout } from '../cli-runtime/output/stdout.ts';
 import { flushStderr, printMessage } from '../cli-runtime/stderr.ts';
+import { setInvocation } from '../cli-runtime/output/command-line.ts';
 
 const MANUAL = `
 leasehold uses the same kubeconfig as kubectl, or in a Pod its service account.
@@ -77,7 +78,7 @@ export async function start(name: string): Promise<void> {
       const isPlugin = name.startsWith('kubectl-');
       const isInProject = isLocal(process.argv[1] ?? '', process.env);
       const programName = `${isPlugin ? 'kubectl ' : isInProject ? 'npx ' : ''}leasehold`;
-      setProgramName(programName);
+      setInvocation({ program: programName });
       const program = createProgram(programName);
       await program.parseAsync(prepareArguments(program, words), { from: 'user' });
     }

@@ -1,7 +1,7 @@
 import { firstAbort, isAborted } from '../util/abort.ts';
 import { pause } from '../util/clock.ts';
 import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
-import { invalid, isLeaseholdError, textOf, type LeaseholdError } from '../util/errors.ts';
+import { invalid, isLeaseholdError, type LeaseholdError } from '../util/errors.ts';
 import { candidateFields, candidatesOf } from '../protocol/candidates.ts';
 import { leaseName, type LeaseName } from '../protocol/lease-name.ts';
 import type { Deps } from '../util/deps.ts';
@@ -19,6 +19,7 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Locks } from '../primitives/lock/locks.ts';
 import type { OnShutdown } from '../primitives/lock/recovery.ts';
 import { candidateIdentity } from './identity.ts';
+import { eventWithMessage, messageOfError } from '../util/message.ts';
 
 interface ElectionsContext {
   readonly api: LeaseApi;
@@ -154,7 +155,8 @@ function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListe
         await Promise.all([held.release(), cleaned]);
       } catch (error) {
         if (isAborted(signal) || isLeaseholdError(error, 'CLOSED')) return;
-        deps.observe({ type: 'api-trouble', lease: election, error: textOf(error) });
+        const message = messageOfError(error);
+        deps.observe(eventWithMessage({ type: 'api-trouble', lease: election, error: message.text }, message));
         await pause(deps.clock, RETRY_MS, signal);
       }
     }

@@ -1,4 +1,5 @@
 import { durationText } from '../util/text.ts';
+import type { Command } from '../util/message.ts';
 
 /**
  * - `info`: expected to end without any action. Only `describe` shows it.
@@ -7,8 +8,7 @@ import { durationText } from '../util/text.ts';
  */
 export type Severity = 'info' | 'warning' | 'bad';
 
-/** The unquoted words of a command. The CLI quotes them, and adds its connection flags to leasehold and kubectl. */
-export type Command = readonly ['leasehold' | 'kubectl' | 'terraform' | 'tofu', ...string[]];
+export type { Command };
 
 export interface RemedyStep {
   /** What to do, or the purpose of the command. Starts in lower case, and has no final punctuation. */

@@ -1,6 +1,7 @@
-import { LeaseholdError } from '../util/errors.ts';
+import type { LeaseholdError } from '../util/errors.ts';
 import { hasScheduleAnnotation, ROLE_LABEL, type Lease } from './lease.ts';
 import { lostLabel, unlabelledKind } from './lost-label.ts';
+import { errorWithMessage, suggesting } from '../util/message.ts';
 
 const USERS: Readonly<Record<string, string>> = {
   lock: 'a lock uses it',
@@ -19,11 +20,9 @@ export function foreignLease(lease: Lease, wanted: string): LeaseholdError {
   const { name, namespace } = lease.metadata;
   const stored = unlabelledKind(lease);
   if (stored === wanted) return lostLabel(stored, name, namespace);
-  const where = namespace === undefined ? '' : ` -n ${namespace}`;
-  return new LeaseholdError(
-    'FOREIGN_LEASE',
-    `Lease ${name} cannot be used for this ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one: leasehold describe ${name}${where}`,
-  );
+  const where = namespace === undefined ? [] : ['-n', namespace];
+  const intro = `Lease ${name} cannot be used for this ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one`;
+  return errorWithMessage('FOREIGN_LEASE', suggesting(intro, ['leasehold', 'describe', name, ...where]));
 }
 
 function userOf(lease: Lease): string {

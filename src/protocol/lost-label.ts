@@ -1,5 +1,6 @@
-import { LeaseholdError } from '../util/errors.ts';
+import type { LeaseholdError } from '../util/errors.ts';
 import { hasScheduleAnnotation, ROLE_LABEL, STATE_ANNOTATION, type Lease } from './lease.ts';
+import { errorWithMessage, suggesting } from '../util/message.ts';
 
 /** What a Lease with the role `state` stores. */
 export type StoredKind = 'scheduled job' | 'counter, latch or barrier';
@@ -30,5 +31,5 @@ export function lostLabel(
   namespace: string | undefined,
 ): LeaseholdError {
   const { cause, text, command } = explainLostLabel(kind, lease, namespace);
-  return new LeaseholdError('FOREIGN_LEASE', `${cause}; ${text}: ${command.join(' ')}`);
+  return errorWithMessage('FOREIGN_LEASE', suggesting(`${cause}; ${text}`, command));
 }

@@ -13,7 +13,6 @@ import { errorOf } from '../../kube/status-error.ts';
 import type { ListLeases } from '../../session/revoke.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
-import { withProgramName } from '../../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../../cli-runtime/exit-code-of.ts';
 import { jsonLines } from '../../cli-runtime/output/json.ts';
 import { print, printLines } from '../../cli-runtime/output/stdout.ts';
@@ -58,7 +57,7 @@ export class RepairRun {
 
   /** Prints a human-readable line. It goes to stderr if stdout is used for JSON. */
   line(text = ''): void {
-    (this.#isJson ? process.stderr : process.stdout).write(`${printable(withProgramName(text))}\n`);
+    (this.#isJson ? process.stderr : process.stdout).write(`${printable(text)}\n`);
   }
 
   /** Prints to stderr why the repair was skipped or is incomplete. */

@@ -1,4 +1,4 @@
-import type { Command } from '../../diagnosis/problem.ts';
+import type { Command, Message } from '../../util/message.ts';
 import { COMMAND_TABLE } from '../command-table.ts';
 import { shellWord } from './escape.ts';
 
@@ -90,6 +90,11 @@ export function commandText(command: Command): string {
   return render(command.map(quoted), flags).replace(/^leasehold /, `${current.program} `);
 }
 
+/** Formats a message of the library for the user of this process. */
+export function messageText({ text, suggestion }: Message): string {
+  return suggestion ? `${suggestion.intro}: ${commandText(suggestion.command)}` : text;
+}
+
 /** Formats a command without connection flags, for readers other than the user of this process. */
 export function plainCommandText(command: Command): string {
   return render(command.map(quoted), '');
@@ -123,19 +128,6 @@ export function helmCmd(
   const { cluster, user, asUid } = current.connection;
   if ((cluster ?? user ?? asUid) !== undefined) return undefined;
   return render(interpolate(literals, values), flagText('helm', HELM_FLAGS));
-}
-
-/**
- * Matches a suggested shell command in an error message of the library. The command is always at the end of the
- * message, and has no quotes. The command lacks the connection flags, because only the CLI knows those flags.
- */
-const LIBRARY_COMMAND = /: (leasehold|kubectl) [\w./=@ -]+$/;
-
-/** Adds the connection flags to the suggested shell command in a library error message. */
-export function withConnectionFlags(message: string): string {
-  const [, program] = LIBRARY_COMMAND.exec(message) ?? [];
-  const flags = flagText(program, KUBECTL_FLAGS);
-  return program !== undefined && !message.endsWith(flags) ? message + flags : message;
 }
 
 /** Returns the quoted words of a template. NUL can separate them, because quoting escapes that character. */

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { textOf } from '../../util/errors.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { checkNamespace } from '../../protocol/lease-name.ts';
 import { checkReason } from '../../protocol/metadata.ts';
@@ -15,7 +14,7 @@ import { runResign } from '../../admin/commands/resign/run.ts';
 import { runResize } from '../../admin/commands/resize/run.ts';
 import { runRevoke } from '../../admin/commands/revoke/run.ts';
 import type { LockView } from '../../inspect/views.ts';
-import { withConnectionFlags } from '../../cli-runtime/output/command-line.ts';
+import { messageText } from '../../cli-runtime/output/command-line.ts';
 import { actionsOf, type Permissions } from './actions.ts';
 import { deletePod } from './delete-pod.ts';
 import type { Feed } from './feed.ts';
@@ -28,6 +27,7 @@ import {
   type PendingRelease,
 } from '../shared/messages.ts';
 import { lockNamed, previewAction } from './action-preview.ts';
+import { messageOfError } from '../../util/message.ts';
 
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
 const DIALOG_TIMEOUT_MS = 600_000;
@@ -82,7 +82,7 @@ export class Dialogs {
       }),
       (error: unknown): RepairOutcome => ({
         isDone: false,
-        said: [...run.said, withConnectionFlags(textOf(error))],
+        said: [...run.said, messageText(messageOfError(error))],
       }),
     );
     const shown = await Promise.race([run.prompt.promise, ended]);

@@ -16,6 +16,7 @@ import type { QueryResponses } from '../server/queries.ts';
 import { numberText } from '../../util/arguments.ts';
 import type { Reachability, Service } from './service.ts';
 import type { LockSpec } from './lock-attempt.ts';
+import type { Message } from '../../util/message.ts';
 
 const MAX_NAME_LENGTH = 1_024;
 
@@ -134,8 +135,8 @@ class ServerLockBackend implements LockBackend, Granter {
     return this.#service.errorFor(this.#spec.lock);
   }
 
-  explainWait(): string {
-    return this.#service.partitionFor(this.#spec.lock).heldBy(this.#spec.lock);
+  explainWait(): Message {
+    return { text: this.#service.partitionFor(this.#spec.lock).heldBy(this.#spec.lock) };
   }
 
   async requestRelease(reason = ''): Promise<number> {

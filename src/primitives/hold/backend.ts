@@ -7,6 +7,7 @@ import type { LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
 import type { Held, Hold } from './held.ts';
+import type { Message } from '../../util/message.ts';
 
 /**
  * The async context of a call that waits for a lock. It is dropped when the lock is granted, so that a long hold does
@@ -112,7 +113,7 @@ export interface Granter {
   /** The error that has prevented a grant since `moment`, if any. */
   errorSince(moment: number): LeaseholdError | undefined;
   /** Says why the lock has not been granted, if no error is the cause. Usually describes the holder. */
-  explainWait(): string;
+  explainWait(): Message;
   /** Scans for deadlocks while a caller waits for this lock and holds others. `fail` is never called synchronously. */
   watchDeadlocks?(
     kept: readonly KeptHolds[],

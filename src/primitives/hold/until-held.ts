@@ -18,6 +18,7 @@ import { HoldAll, type HeldAll } from './held-all.ts';
 import { Hold, heldAtMost, type Held } from './held.ts';
 import type { DetectDeadlock } from './options.ts';
 import { enclosingHolds } from './run-inside.ts';
+import { errorWithMessage, messageOfError, prefixed } from '../../util/message.ts';
 
 /**
  * After a caller gives up, its promise rejects once the API server has removed the queue entry, or after this timeout.
@@ -175,9 +176,10 @@ class PendingCall {
     if (!cause) this.#backend.onTimeout?.();
     const { timeout, isSingleTry } = this.#options;
     const limit = isSingleTry ? '0 ms, which allows one try' : `${String(limitOf(timeout))} ms`;
-    const why = cause?.message ?? this.#granter.explainWait();
-    const message = `${this.#request.what} was not granted within ${limit}: ${why}${secondsHintSuffix(timeout)}`;
-    this.#giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
+    const why = cause ? messageOfError(cause) : this.#granter.explainWait();
+    const message = prefixed(`${this.#request.what} was not granted within ${limit}: `, why);
+    const text = message.text + secondsHintSuffix(timeout);
+    this.#giveUp(errorWithMessage('TIMEOUT', { ...message, text }, cause && { cause }));
   }
 
   #giveUp(error: LeaseholdError): void {

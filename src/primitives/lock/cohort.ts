@@ -26,6 +26,7 @@ import {
   type CancelWait,
 } from '../hold/backend.ts';
 import { checkBlockers } from './wait-monitor.ts';
+import type { Message } from '../../util/message.ts';
 
 // A closure in their place would keep the caller and its async context in memory.
 const always = (): boolean => true;
@@ -118,13 +119,13 @@ export class Cohort implements Granter {
     return errorOf(OVERLOADED, `create lock ${name.lease}`);
   }
 
-  explainWait(): string {
-    return this.#heldBy() ?? describeUnheld(this.target);
+  explainWait(): Message {
+    return this.#heldBy() ?? { text: describeUnheld(this.target) };
   }
 
-  #heldBy(): string | undefined {
+  #heldBy(): Message | undefined {
     const [own] = this.#blockingEntry?.holds.keys() ?? [];
-    return own ? describeLocalHold(own) : heldBy(this.target);
+    return own ? { text: describeLocalHold(own) } : heldBy(this.target);
   }
 
   watchDeadlocks(kept: readonly KeptHolds[], fail: (error: LeaseholdError) => void) {

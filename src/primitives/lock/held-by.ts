@@ -10,6 +10,7 @@ import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
 import type { LockTarget } from './context.ts';
 import { THIS_PROCESS } from '../hold/process-hold.ts';
+import { suggesting, type Command, type Message } from '../../util/message.ts';
 
 /** What to say about a holder that seems dead. */
 interface SilenceAdvice {
@@ -20,9 +21,9 @@ interface SilenceAdvice {
 }
 
 /** Describes who holds the lock and for how long, from cached state only. */
-export function heldBy(target: LockTarget, advice: SilenceAdvice = {}): string | undefined {
+export function heldBy(target: LockTarget, advice: SilenceAdvice = {}): Message | undefined {
   const record = recordIn(target.view.state()?.lease);
-  if (record?.isTerminating) return terminatingText(record.lease);
+  if (record?.isTerminating) return { text: terminatingText(record.lease) };
   return (
     record && (describeTooFewPermits(record, target) ?? describeHolders(record, target, advice))
   );
@@ -39,7 +40,7 @@ export function describeUnheld({ view }: LockTarget): string {
 export function describeTooFewPermits(
   { queue: [next], resized }: LockRecord,
   { context, name }: LockTarget,
-): string | undefined {
+): Message | undefined {
   if (next?.mode !== 'permit' || isLockPaused(resized) || context.deaths.isDead(next))
     return undefined;
   const limit = limitOf(next, resized);
@@ -47,8 +48,11 @@ export function describeTooFewPermits(
   const who = context.sessions.ownerOf(next)
     ? 'a call of this process'
     : holderName(holderOfEntry(next), 'message');
-  const [wanted, where] = [String(next.weight), `-n ${context.api.namespace}`];
-  return `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run: leasehold resize ${name.lease} --permits ${wanted} ${where}`;
+  const wanted = String(next.weight);
+  return suggesting(
+    `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run`,
+    ['leasehold', 'resize', name.lease, '--permits', wanted, '-n', context.api.namespace],
+  );
 }
 
 /**
@@ -59,14 +63,14 @@ export function describeHolders(
   { holders, queue, resized }: LockRecord,
   { context, name, view }: LockTarget,
   { isWaiting = false, namesRelease = false }: SilenceAdvice = {},
-): string | undefined {
+): Message | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
-  if (view.isFiltered && !view.synced) return `busy, with about ${String(queue.length)} waiters`;
+  if (view.isFiltered && !view.synced) return { text: `busy, with about ${String(queue.length)} waiters` };
   const { deaths, sessions, deps } = context;
   const silent = holders.find((entry) => deaths.seemsDead(entry));
   const shown = silent ?? oldestOf(holders);
   if (!shown)
-    return isLockPaused(resized) ? 'paused until somebody runs leasehold resume' : undefined;
+    return isLockPaused(resized) ? { text: 'paused until somebody runs leasehold resume' } : undefined;
   const holder = deaths.holderOf(shown, name.lease);
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
@@ -77,15 +81,15 @@ export function describeHolders(
       return heldByReservation(holder, context.api.namespace, span, more);
     case 'process':
     case 'pod': {
-      if (!silent) return `held by ${who}${span}${more}`;
+      if (!silent) return { text: `held by ${who}${span}${more}` };
       const takeover = isWaiting
         ? `unless it renews, it loses the lock in ${String(Math.ceil(deaths.freeInMs(silent) / 1_000))} s`
         : `taking over needs a wait of more than ${spanText(silent.ttl * 1_000 + lockDelayOf(silent))}`;
-      const remedy =
-        namesRelease && holder.kind === 'process'
-          ? `; if it has exited and has no writes in flight, run: leasehold release ${name.lease} --force --attempt ${silent.id} -n ${context.api.namespace}`
-          : '';
-      return `held by ${who}, which seems dead,${span}${more}; ${takeover}${remedy}`;
+      const text = `held by ${who}, which seems dead,${span}${more}; ${takeover}`;
+      if (!namesRelease || holder.kind !== 'process') return { text };
+      const flags = ['--force', '--attempt', silent.id, '-n', context.api.namespace];
+      const intro = `${text}; if it has exited and has no writes in flight, run`;
+      return suggesting(intro, ['leasehold', 'release', name.lease, ...flags]);
     }
   }
 }
@@ -99,11 +103,13 @@ export function heldByReservation(
   namespace: string,
   span = '',
   more = '',
-): string {
-  const [{ command = [] }] = endReservation(holder, namespace);
-  // Only the CLI can quote an owner's name for the shell.
-  const remedy = /^\w[\w./@-]*$/.test(holder.owner)
-    ? `if ${holder.owner} has finished, run: ${command.join(' ')}`
-    : `for the ${command[1] ?? ''} command, see: leasehold describe ${holder.lock ?? holder.session} -n ${namespace}`;
-  return `held by ${holderName(holder, 'message')}${span}${editClause(holder)}${more}; ${remedy}`;
+): Message {
+  const text = `held by ${holderName(holder, 'message')}${span}${editClause(holder)}${more}`;
+  const [{ command }] = endReservation(holder, namespace);
+  if (!command) return { text };
+  const message = suggesting(`${text}; if ${holder.owner} has finished, run`, command);
+  if (/^\w[\w./@-]*$/.test(holder.owner)) return message;
+  // Only the CLI can quote an owner's name for the shell, so applications get a command without that name.
+  const describe: Command = ['leasehold', 'describe', holder.lock ?? holder.session, '-n', namespace];
+  return { ...message, text: suggesting(`${text}; for the ${command[1] ?? ''} command, see`, describe).text };
 }

@@ -3,6 +3,7 @@ import { terminatingText } from '../../protocol/terminating.ts';
 import { LONG_WAIT_MS } from '../hold/long-wait-timer.ts';
 import type { LockTarget } from './context.ts';
 import { describeHolders, describeTooFewPermits, oldestOf } from './held-by.ts';
+import { eventWithMessage, type Message } from '../../util/message.ts';
 
 /** A cause that neither a release nor a TTL ends, and that is therefore reported at once. */
 type Block = 'terminating' | 'too few permits' | 'reserved';
@@ -26,7 +27,7 @@ export class LongWaitReporter {
 
   /** Reports at once that the Lease is being deleted, because no TTL limits that wait. */
   reportTerminating({ lease }: LockRecord): void {
-    this.#reportBlock('terminating', terminatingText(lease));
+    this.#reportBlock('terminating', { text: terminatingText(lease) });
   }
 
   check(record: LockRecord): number {
@@ -50,7 +51,7 @@ export class LongWaitReporter {
     if (waitedMs < LONG_WAIT_MS) return LONG_WAIT_MS - waitedMs;
     const why = describeHolders(record, this.#target);
     this.#isReported = why !== undefined;
-    if (why !== undefined) observe({ type: 'long-wait', ...about, waitedMs, why });
+    if (why !== undefined) this.#reportWait(why);
     return Infinity;
   }
 
@@ -62,22 +63,21 @@ export class LongWaitReporter {
     if (holder?.kind !== 'reservation') return;
     const reservedBy = holder.owner;
     this.#isReported = true;
-    this.#reportBlock('reserved', describeHolders(record, this.#target) ?? '', { reservedBy });
+    const why = describeHolders(record, this.#target) ?? { text: '' };
+    this.#reportBlock('reserved', why, { reservedBy });
   }
 
-  #reportBlock(cause: Block, why: string, more?: { reservedBy: string }): void {
+  #reportBlock(cause: Block, why: Message, more?: { reservedBy: string }): void {
     if (this.#reportedBlocks.has(cause)) return;
     this.#reportedBlocks.add(cause);
+    this.#reportWait(why, more);
+  }
+
+  #reportWait(why: Message, more?: { reservedBy: string }): void {
     const { context, name } = this.#target;
     const { clock, observe } = context.deps;
     const waitedMs = clock.now() - this.#since;
-    observe({
-      type: 'long-wait',
-      lock: name.original,
-      attempt: this.#attempt,
-      waitedMs,
-      why,
-      ...more,
-    });
+    const about = { lock: name.original, attempt: this.#attempt, waitedMs };
+    observe(eventWithMessage({ type: 'long-wait', ...about, why: why.text, ...more }, why));
   }
 }

@@ -14,6 +14,7 @@ import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
+import { eventWithMessage, messageOfError } from '../../util/message.ts';
 
 export interface OwnedShard {
   /** The number of the shard, from 0 to `count` - 1. */
@@ -216,8 +217,9 @@ export class ShardWorker {
   async #backOff(failure: unknown, signal: AbortSignal): Promise<void> {
     const { name, deps } = this.#context;
     const retryInMs = Math.round(this.#backoff.next());
-    const error = textOf(failure);
-    deps.observe({ type: 'shard-failed', shards: name, shard: this.shard, error, retryInMs });
+    const message = messageOfError(failure);
+    const fields = { shards: name, shard: this.shard, error: message.text, retryInMs };
+    deps.observe(eventWithMessage({ type: 'shard-failed', ...fields }, message));
     await pause(deps.clock, retryInMs, signal);
   }
 }

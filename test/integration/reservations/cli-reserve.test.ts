@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { load } from 'js-yaml';
 import { expect, onTestFinished, test } from 'vitest';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import type { Method } from '../../../harness/cluster/client.ts';
@@ -53,6 +54,35 @@ test('exec names the reservation for which it waits, and runs after the advised 
   expect(BigInt((await waiter.finished).output)).toBeGreaterThan(BigInt(token));
   expect(await fixture().lease(session)).toBeUndefined();
 });
+
+test.for([
+  ['an event', ['exec', 'Nightly Report', '--', 'true']],
+  ['a failed try', ['exec', 'Nightly Report', '--try', '--', 'true']],
+  ['an error', ['exec', 'Nightly Report', '--timeout', '5s', '--', 'true']],
+  ['a failed reservation', ['reserve', 'Nightly Report', '--owner', 'bob', '--try']],
+] as const)(
+  'the command in %s works in a shell, with names that need quotes, and with --context',
+  LONG,
+  async ([source, [verb, ...words]]) => {
+    const owner = "Ann's run: leasehold ls";
+    await fixture().run('reserve', 'Nightly Report', '--owner', owner);
+    const config = load(fixture().cluster.kubeconfig()) as { contexts: object[] };
+    const contexts = [{ ...config.contexts[0], name: 'prod eu' }];
+    // Without a current context, only a command with `--context` finds the cluster.
+    const file = await fixture().file(JSON.stringify({ ...config, contexts, 'current-context': '' }));
+    const flags = ['--kubeconfig', file, '--context', 'prod eu', '-n', fixture().namespace];
+    const blocked = fixture().start(verb, ...flags, ...words);
+    await blocked.printedToStderr(/has finished, run: .*\n/);
+    if (source !== 'an event') await blocked.finished;
+    const advice = blocked.errors.trimEnd().split('\n').at(-1) ?? '';
+    const [, command = ''] = advice.split('has finished, run: leasehold ');
+    const split = await Program.spawn('sh', ['-c', String.raw`printf '%s\n' ${command}`], {}).finished;
+    const unreserved = await Program.start(split.output.trimEnd().split('\n'), {}).finished;
+    expect(unreserved.code, unreserved.errors).toBe(0);
+    await blocked.finished;
+    expect((await fixture().run('exec', 'Nightly Report', '--try', '--', 'true')).code).toBe(0);
+  },
+);
 
 test('a second reserve prints the same token, and another owner cannot unreserve', async () => {
   const { output } = await reserve();

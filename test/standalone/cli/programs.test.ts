@@ -7,12 +7,9 @@ import {
   type Server,
 } from 'node:http';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { load } from 'js-yaml';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { COMMANDS } from '../../../src/cli/commands.ts';
-import { cmd } from '../../../src/cli-runtime/output/command-line.ts';
-import { isLocal, withProgramName, setProgramName } from '../../../src/cli-runtime/invocation.ts';
+import { beforeEach, expect, it } from 'vitest';
+import { isLocal } from '../../../src/cli-runtime/invocation.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from '../support/local-server.ts';
 
@@ -225,25 +222,7 @@ it('--no-headers omits the header row', { tags: 'long' }, async () => {
   expect((await run('ls', '--no-headers')).output).toBe(others.join('\n'));
 });
 
-it('suggested commands start with npx if leasehold is installed only in a project', () => {
-  setProgramName('npx leasehold');
-  onTestFinished(() => setProgramName('leasehold'));
-  const program = new Command();
-  for (const add of COMMANDS) add(program);
-  for (const command of program.commands) {
-    expect(withProgramName(`run leasehold ${command.name()}`)).toBe(
-      `run npx leasehold ${command.name()}`,
-    );
-  }
-  const inPod = 'kubectl exec web-1 -- leasehold doctor';
-  expect(withProgramName(inPod)).toBe(inPod);
-  for (const name of ['leasehold run 12', "Ann's leasehold run 12", 'leasehold run 12\r']) {
-    const command = cmd`leasehold unreserve ${name} --owner ${name}`;
-    expect(withProgramName(`${command}; then see 'leasehold ls'`)).toBe(
-      `${command}; then see 'npx leasehold ls'`,
-    );
-  }
-
+it('recognizes that leasehold is installed only in a project, and so needs npx', () => {
   const project = files.path('node_modules/.bin');
   mkdirSync(project, { recursive: true });
   const file = files.write('node_modules/.bin/leasehold', '');

@@ -17,12 +17,13 @@ import {
   helmCmd,
   plainCommandText,
   setInvocation,
-  withConnectionFlags,
+  messageText,
 } from '../../../src/cli-runtime/output/command-line.ts';
 import { wrapped } from '../../../src/cli-runtime/output/wrapped.ts';
 import { foreignLease } from '../../../src/protocol/foreign-lease.ts';
 import { lease } from '../support/leases.ts';
 import { filesForTest } from '../support/local-server.ts';
+import { messageOfError, suggesting } from '../../../src/util/message.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -93,7 +94,7 @@ describe('a suggested command', () => {
     expect(cmd`leasehold ls`).toBe('leasehold ls --in-cluster');
     expect(cmd`kubectl get pods`).toBe('kubectl get pods --kubeconfig /dev/null');
     expect(helmCmd`helm list`).toBe('helm list --kubeconfig /dev/null');
-    expect(withConnectionFlags('run: leasehold ls')).toBe('run: leasehold ls --in-cluster');
+    expect(messageText(suggesting('run', ['leasehold', 'ls']))).toBe('run: leasehold ls --in-cluster');
   });
 
   it.each(['-x1', '--', '--force', '-a b'])('puts the name %s last, after `--`', (name) => {
@@ -149,11 +150,19 @@ describe('a suggested command', () => {
     expect(helmCmd`helm list`).toBeUndefined();
   });
 
-  it('gets the connection flags exactly once when it is part of a library error message', () => {
-    setInvocation({ connection: { context: 'prod' } });
-    const message = withConnectionFlags(foreignLease(lease('mailer'), 'lock').message);
-    expect(message).toMatch(/: leasehold describe mailer -n ns --context prod$/);
-    expect(withConnectionFlags(message)).toBe(message);
+  it("gets the program's name and flags in a library error, whose own message has neither", () => {
+    setInvocation({ program: 'npx leasehold', connection: { context: 'prod' } });
+    const error = foreignLease(lease('mailer'), 'lock');
+    expect(error.message).toMatch(/: leasehold describe mailer -n ns$/);
+    expect(messageText(messageOfError(error))).toMatch(
+      /: npx leasehold describe mailer -n ns --context prod$/,
+    );
+  });
+
+  it("is never found in a user's text", () => {
+    setInvocation({ program: 'npx leasehold', connection: { context: 'prod' } });
+    const text = 'the reason is: leasehold run 12';
+    expect(messageText(messageOfError(new Error(text)))).toBe(text);
   });
 
   it('is never split across lines', () => {
@@ -203,7 +212,7 @@ describe('the source files', { tags: 'long' }, () => {
   /** Texts that look like commands, but are not suggestions for the current cluster. */
   const EXCEPTIONS = [
     'leasehold $ on Node',
-    "#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'",
+    "#   $ exec demo -- sh -c 'kubectl get leases; sleep 30'",
     'description.ts leasehold resign --force',
     "ask 'leasehold operator --leader-label' to",
   ];
@@ -246,14 +255,10 @@ describe('the source files', { tags: 'long' }, () => {
     expect(offending).toEqual([]);
   });
 
-  it('of the library format suggested commands so that withConnectionFlags() can add the flags', () => {
-    setInvocation({ connection: { context: 'prod' } });
-    const suggestions = textsIn('src/**/*.ts', [PROGRAMS]).filter((text) =>
+  it('of the library pass every suggested command as data, to suggesting()', () => {
+    const offending = textsIn('src/**/*.ts', [PROGRAMS]).filter((text) =>
       /: (?:leasehold|kubectl|helm) [a-z]+ [^;]*\$/.test(text),
     );
-    expect(suggestions.length).toBeGreaterThan(0);
-    for (const text of suggestions) {
-      expect(withConnectionFlags(text.replaceAll('$', 'x'))).toMatch(/ --context prod$/);
-    }
+    expect(offending).toEqual([]);
   });
 });

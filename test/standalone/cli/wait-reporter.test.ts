@@ -19,7 +19,7 @@ async function reportedWait(): Promise<number> {
   const reporter = new WaitReporter(
     d.context.deps.clock,
     () => d.locks.waitCause('x'),
-    (text) => lines.push({ text, at: time.now }),
+    ({ text }) => lines.push({ text, at: time.now }),
   );
   await d.acquire('x');
   reporter.stop();
@@ -95,8 +95,8 @@ it('check() reports at once, but not within a minute of a line, and not after st
   let key = 'first';
   const reporter = new WaitReporter(
     world.d.context.deps.clock,
-    () => ({ key, whileWaiting: key, afterGivingUp: key }),
-    (text) => lines.push({ text, at: world.time.now }),
+    () => ({ key, whileWaiting: { text: key }, afterGivingUp: { text: key } }),
+    ({ text }) => lines.push({ text, at: world.time.now }),
   );
   reporter.check();
   key = 'second';

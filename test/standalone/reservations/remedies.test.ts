@@ -170,7 +170,7 @@ describe('after its reservation was given a TTL, the owner', () => {
     shorten();
     const result = await world.time.settled(reserve({ isSingleTry: true }).result, 5_000);
     expect(result.kind).toBe('taken');
-    await apply([adviceIn('heldBy' in result ? result.heldBy : undefined)]);
+    await apply([adviceIn('heldBy' in result ? result.heldBy?.text : undefined)]);
     const again = await world.time.settled(reserve({ isSingleTry: true }).result, 5_000);
     expect(again.kind).toBe('created');
   });

@@ -3,7 +3,6 @@ import { ttlSeconds } from '../../../util/duration.ts';
 import { isLeaseholdError } from '../../../util/errors.ts';
 import { openCluster } from '../../../cli-runtime/open-cluster.ts';
 import { EXIT } from '../../../cli-runtime/exit-codes.ts';
-import { withProgramName } from '../../../cli-runtime/invocation.ts';
 import { jsonLines } from '../../../cli-runtime/output/json.ts';
 import { paintStdout, type Colour } from '../../../cli-runtime/output/paint.ts';
 import { print, printLines } from '../../../cli-runtime/output/stdout.ts';
@@ -81,7 +80,7 @@ function lines({ level, message, remedy }: Finding): string[] {
     ...rest.map((line) => INDENT + line),
     ...(remedy === undefined
       ? []
-      : wrapped(`-> ${printable(withProgramName(remedy))}`, COLUMNS - INDENT.length).map(
+      : wrapped(`-> ${printable(remedy)}`, COLUMNS - INDENT.length).map(
           (line) => INDENT + line,
         )),
   ];

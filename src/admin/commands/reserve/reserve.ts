@@ -25,6 +25,7 @@ import { pause } from '../../../util/clock.ts';
 import { invalid, isLeaseholdError, LeaseholdError } from '../../../util/errors.ts';
 import { checkAdmission, convert, discard } from './conversion.ts';
 import { readRecord, readRuns, type Run } from './runs.ts';
+import { eventWithMessage, type Message } from '../../../util/message.ts';
 
 /** The poll interval while another run of the owner is between its grant and its conversion. */
 const POLL_MS = 500;
@@ -39,14 +40,14 @@ export interface ReserveRequest {
   /** Ends the wait. It has no effect once the conversion has been sent. */
   readonly signal?: AbortSignal | undefined;
   /** Receives a function that describes the holder for which the call waits, from cached state only. */
-  readonly onStart?: (describeWait: () => string | undefined) => void;
+  readonly onStart?: (describeWait: () => Message | undefined) => void;
 }
 
 export type ReserveResult =
   /** `existing`: another run of the owner has made the reservation. */
   | { readonly kind: 'created' | 'existing'; readonly reservation: Reservation }
   /** The single try has failed, or the signal has aborted. */
-  | { readonly kind: 'taken'; readonly heldBy: string | undefined }
+  | { readonly kind: 'taken'; readonly heldBy: Message | undefined }
   /** Somebody has ended this run, or its session has expired. */
   | { readonly kind: 'lost' };
 
@@ -111,7 +112,7 @@ class ReserveCall {
     return { kind: 'taken', heldBy: heldBy(this.#target, { namesRelease: true }) };
   }
 
-  #describeWait(): string | undefined {
+  #describeWait(): Message | undefined {
     const record = recordIn(this.#target.view.state()?.lease) ?? this.#record;
     return record && describeHolders(record, this.#target, { isWaiting: true, namesRelease: true });
   }
@@ -145,7 +146,7 @@ class ReserveCall {
   }
 
   /** Describes a reservation that an edit has given a TTL. The wait for it lasts longer than that for an unfinished run. */
-  #reportShortened(runs: readonly Run[]): string | undefined {
+  #reportShortened(runs: readonly Run[]): Message | undefined {
     const { api, deps } = this.#target.context;
     const { name, owner, isSingleTry } = this.#request;
     for (const { entry, session } of runs) {
@@ -156,7 +157,7 @@ class ReserveCall {
       const why = heldByReservation(holder, api.namespace);
       const about = { lock: name.original, attempt: entry.id, waitedMs: 0, reservedBy: owner };
       if (!isSingleTry && !this.#hasReportedWait)
-        deps.observe({ type: 'long-wait', ...about, why });
+        deps.observe(eventWithMessage({ type: 'long-wait', ...about, why: why.text }, why));
       this.#hasReportedWait = true;
       return why;
     }

@@ -2,7 +2,7 @@ import { warningPrinter, type ClusterFlags } from '../../../cli-runtime/connecti
 import { Failure } from '../../../cli-runtime/exit-code-of.ts';
 import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from '../../../cli-runtime/exit-codes.ts';
 import { openCluster } from '../../../cli-runtime/open-cluster.ts';
-import { commandText, withConnectionFlags } from '../../../cli-runtime/output/command-line.ts';
+import { commandText, messageText } from '../../../cli-runtime/output/command-line.ts';
 import { print } from '../../../cli-runtime/output/stdout.ts';
 import { permitsFailure } from '../../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../../cli-runtime/signal-receiver.ts';
@@ -34,6 +34,7 @@ import { presentOwners } from './present-owners.ts';
 import { reserve, type ReserveResult } from './reserve.ts';
 import { deleteSessions, unreserve } from './unreserve.ts';
 import { rejectInternalLock } from '../../locks/reject-partition.ts';
+import type { Message } from '../../../util/message.ts';
 
 export interface UnreserveFlags extends ClusterFlags {
   readonly owner: string;
@@ -59,7 +60,7 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
   const signals = new SignalHandling();
   const cluster = await rejectOnAbort(openCluster(flags, 'reject'), signals.waiting);
   const warn = warningPrinter();
-  let describeWait: (() => string | undefined) | undefined;
+  let describeWait: (() => Message | undefined) | undefined;
   const onEvent = (event: LeaseholdEvent): void => {
     warn(event);
     if (event.type === 'waiting') printMessage(`lock ${lock} is taken: waiting for it`);
@@ -126,8 +127,8 @@ async function report(result: ReserveResult, lock: string, flags: ReserveFlags):
   if (result.kind === 'taken') {
     const what =
       flags.timeout === undefined ? 'is taken' : `was not granted within ${flags.timeout}`;
-    const why = result.heldBy === undefined ? '' : `: ${result.heldBy}`;
-    printMessage(withConnectionFlags(`lock ${lock} ${what}${why}`));
+    const why = result.heldBy === undefined ? '' : `: ${messageText(result.heldBy)}`;
+    printMessage(`lock ${lock} ${what}${why}`);
     return flags.try ? EXIT.taken : EXIT.timeout;
   }
   if (result.kind === 'existing') {

@@ -14,6 +14,7 @@ import { REQUEST_FIELD_MANAGER } from '../../../kube/lease/lease-api.ts';
 import { isMissing } from '../../../kube/outcome.ts';
 import { errorOf, unlessNotFound, isTemporary } from '../../../kube/status-error.ts';
 import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and-swap.ts';
+import { invocation } from '../../../cli-runtime/output/command-line.ts';
 
 /** A leader's term, as it was shown to the user. */
 export interface ShownTerm {
@@ -66,7 +67,7 @@ export async function findLeader(
   if (role !== undefined) {
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `Lease ${name} is a ${role} of leasehold, not an election${role === 'lock' ? ': see leasehold release' : role === 'session' ? ': see leasehold revoke' : ''}`,
+      `Lease ${name} is a ${role} of leasehold, not an election${role === 'lock' ? `: see ${invocation().program} release` : role === 'session' ? `: see ${invocation().program} revoke` : ''}`,
     );
   }
   checkElection(lease);

@@ -31,6 +31,7 @@ import {
   sessionResult,
   sessionText,
 } from '../../repair/session-text.ts';
+import { invocation } from '../../../cli-runtime/output/command-line.ts';
 
 export interface RevokeFlags extends RepairFlags {
   readonly now?: true;
@@ -172,8 +173,8 @@ async function rejectNonSession(run: RepairRun, name: string): Promise<number> {
   const role = read.kind === 'done' ? read.body.metadata.labels?.[ROLE_LABEL] : undefined;
   const hint =
     role === 'lock'
-      ? `it is a lock: see 'leasehold release', or name the session that holds it`
-      : `it has no label ${ROLE_LABEL}=session; for an election see 'leasehold resign'`;
+      ? `it is a lock: see '${invocation().program} release', or name the session that holds it`
+      : `it has no label ${ROLE_LABEL}=session; for an election see '${invocation().program} resign'`;
   run.printError(`Lease ${name} is not a session, so nothing was changed: ${hint}`);
   return EXIT.unusable;
 }

@@ -7,8 +7,7 @@ import { textOf } from '../../../util/errors.ts';
 import { parseInitialVersion } from '../../../testing/api-server/initial-version.ts';
 import { Failure } from '../../../cli-runtime/exit-code-of.ts';
 import { EXIT, exitCodeOfSignal } from '../../../cli-runtime/exit-codes.ts';
-import { withProgramName } from '../../../cli-runtime/invocation.ts';
-import { setInvocation } from '../../../cli-runtime/output/command-line.ts';
+import { invocation, setInvocation } from '../../../cli-runtime/output/command-line.ts';
 import { print } from '../../../cli-runtime/output/stdout.ts';
 import { portOf } from '../../../cli-runtime/port-of.ts';
 import { printLines, printMessage } from '../../../cli-runtime/stderr.ts';
@@ -234,7 +233,7 @@ function announce(kubeconfig: string, url: string, dashboard: string | undefined
   void print(
     `export KUBECONFIG=${quoted(kubeconfig)}\n` +
       `# ${url} is ready; Ctrl-C ends it. In another terminal, after the line above:\n` +
-      withProgramName(`#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'\n`) +
+      `#   ${invocation().program} exec demo -- sh -c 'kubectl get leases; sleep 30'\n` +
       (dashboard === undefined ? '' : `# In the browser: ${dashboard}\n`),
   );
 }

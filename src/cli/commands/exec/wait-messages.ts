@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
 import { warningPrinter, type ConnectionFlags } from '../../../cli-runtime/connection-options.ts';
-import { withConnectionFlags } from '../../../cli-runtime/output/command-line.ts';
+import { messageText } from '../../../cli-runtime/output/command-line.ts';
 import { printMessage } from '../../../cli-runtime/stderr.ts';
 import { isSilence, printWait } from '../../../cli-runtime/wait-output.ts';
 import type { ConnectOptions, Leasehold, LeaseholdEvent } from '../../../index.ts';
@@ -39,7 +39,7 @@ export class WaitMessages {
     this.#reporter = new WaitReporter(
       leasehold.clock,
       () => leasehold.waitCause(this.#lock),
-      (text) => printWait(this.#lock, text),
+      (cause) => printWait(this.#lock, cause),
     );
     try {
       return await acquiring;
@@ -51,8 +51,8 @@ export class WaitMessages {
   /** Names the holder that a failed `--try` has found. */
   printTaken(leasehold: Leasehold): void {
     const cause = leasehold.waitCause(this.#lock);
-    const why = cause ? `: ${cause.afterGivingUp}` : '';
-    printMessage(withConnectionFlags(`lock ${this.#lock} is taken${why}`));
+    const why = cause ? `: ${messageText(cause.afterGivingUp)}` : '';
+    printMessage(`lock ${this.#lock} is taken${why}`);
   }
 
   #onEvent(event: LeaseholdEvent): void {

@@ -1,5 +1,6 @@
 import type { WaitCause } from '../../../primitives/lock/wait-cause.ts';
 import type { Clock } from '../../../util/clock.ts';
+import type { Message } from '../../../util/message.ts';
 
 const POLL_MS = 5_000;
 const MIN_INTERVAL_MS = 60_000;
@@ -11,12 +12,12 @@ const MIN_INTERVAL_MS = 60_000;
 export class WaitReporter {
   readonly #clock: Clock;
   readonly #cause: () => WaitCause | undefined;
-  readonly #report: (text: string) => void;
+  readonly #report: (message: Message) => void;
   #reportedKey: string | undefined;
   #isMuted = false;
   #cancel: () => void;
 
-  constructor(clock: Clock, cause: () => WaitCause | undefined, report: (text: string) => void) {
+  constructor(clock: Clock, cause: () => WaitCause | undefined, report: (message: Message) => void) {
     this.#clock = clock;
     this.#cause = cause;
     this.#report = report;
