@@ -263,7 +263,35 @@ describe('the dialog for removing a malformed holder annotation', () => {
   });
 });
 
+it('the dialog for a resignation speaks of leaders, and not of a lock', async () => {
+  const action = actionOn('resign', { namespace: 'ns', lease: 'ingest' });
+  expect(await previewAction(action, snapshotOf([]), {} as Transport)).toEqual({
+    risk: { tone: 'good', text: 'Two processes cannot lead at once.' },
+  });
+});
+
 describe('the timeline', () => {
+  it.each([
+    ['a', 'elected again'],
+    ['b', 'followed by b'],
+  ])('ends the term of a when %s begins the next one, with "%s"', (next, ending) => {
+    const changes: Change[] = [];
+    let time = NOW;
+    const clock = { now: () => time, wall: () => time, schedule: () => () => undefined };
+    const tracker = new ChangeTracker(clock, (change) => changes.push(change));
+    const term = (holderIdentity: string, leaseTransitions: number): Facts => {
+      const times = { acquireTime: ago(60), renewTime: ago(1), leaseDurationSeconds: 15 };
+      return factsOf(lease('ingest', {}, { holderIdentity, leaseTransitions, ...times }));
+    };
+    tracker.listed({ facts: [term('a', 1)], at: NOW });
+    time += 5_000;
+    tracker.written(term(next, 2));
+    expect(spansOf(changes, undefined)).toMatchObject([
+      { who: next, until: null },
+      { who: 'a', until: time, ending },
+    ]);
+  });
+
   it('shows a Pod deletion from the dashboard as the reason why a lock was released', () => {
     const history = new History();
     const release = { kind: 'Change', type: 'released', namespace: 'ns', lease: 'x' };

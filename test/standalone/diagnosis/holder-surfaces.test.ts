@@ -1,6 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
 import { description } from '../../../src/admin/commands/describe/description.ts';
+import { reservationIdentity } from '../../../src/admin/commands/reserve/identity.ts';
+import { reserve } from '../../../src/admin/commands/reserve/reserve.ts';
+import { ClientCore } from '../../../src/client/client-core.ts';
 import { actionOn } from '../../../src/dashboard/server/actions.ts';
 import { Dashboard } from '../../../src/dashboard/server/dashboard.ts';
 import type {
@@ -17,7 +20,9 @@ import { listSnapshot } from '../../../src/inspect/list.ts';
 import { readRestarts } from '../../../src/inspect/restarts.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
-import { microTime } from '../../../src/protocol/lease.ts';
+import { leaseName } from '../../../src/protocol/lease-name.ts';
+import { microTime, VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
+import { productionDeps } from '../../../src/util/deps.ts';
 import { OperatorWorld, seconds, type TestPod } from '../operator/operator-world.ts';
 import { listed } from '../support/leases.ts';
 import { MINUTE, must } from '../support/world/helpers.ts';
@@ -213,6 +218,20 @@ const UNAWAITED: Readonly<Record<string, Case>> = {
     risk: 'quiet',
     reach: killFor(6 * MINUTE),
   },
+  'has abandoned its request': {
+    holder: 'abandoned',
+    state: ['void', 'abandoned'],
+    says: 'has abandoned that lock request',
+    risk: 'quiet',
+    reach: async () => {
+      const { view } = await readPage();
+      const { attempt } = must(view?.kind === 'Lock' ? view.holders[0] : undefined);
+      const { name, uid = '' } = world.sessionOf('web');
+      const metadata = { uid, annotations: { [VOID_ANNOTATION]: attempt } };
+      world.crash(holder);
+      await leaseApi(viewer.requests, 'default', 1_000).patch(name, { metadata });
+    },
+  },
   'was revoked': {
     holder: 'revoked',
     state: ['blank', 'revoked'],
@@ -265,6 +284,33 @@ describe.each([
     },
   );
 });
+
+it.each(['with', 'without'])(
+  '%s a waiter, all surfaces agree on a reservation, which nobody renews',
+  async (which) => {
+    const deps = productionDeps(holder.host, () => undefined);
+    const identity = reservationIdentity('alice', undefined);
+    const settings = { namespace: 'default', identity, ttl: TTL_SECONDS };
+    const { context } = new ClientCore(holder.requests, deps, settings, () => undefined);
+    await world.time.settled(reserve(context, { name: leaseName('x'), owner: 'alice' }));
+    if (which === 'with') void wait('next');
+    await killFor(6 * MINUTE)();
+    const now = await surfaces();
+    expect(now).toMatchObject({
+      ls: 'reserved',
+      status: 'reserved',
+      row: 'reserved',
+      holder: 'live',
+      risk: 'bad',
+    });
+    expect(now.describe).toMatch(/^State +reserved$/m);
+    for (const text of [now.describe, now.advice, now.dialog]) {
+      expect(text).toContain('alice');
+      expect(text).toContain('leasehold unreserve x --owner alice');
+      expect(text).not.toContain('has probably ended');
+    }
+  },
+);
 
 describe('a problem counts as resolved', () => {
   it('only once a frozen holder has lost the lock, and has its button until then', async () => {
