@@ -156,7 +156,9 @@ function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListe
       } catch (error) {
         if (isAborted(signal) || isLeaseholdError(error, 'CLOSED')) return;
         const message = messageOfError(error);
-        deps.observe(eventWithMessage({ type: 'api-trouble', lease: election, error: message.text }, message));
+        deps.observe(
+          eventWithMessage({ type: 'api-trouble', lease: election, error: message.text }, message),
+        );
         await pause(deps.clock, RETRY_MS, signal);
       }
     }

@@ -22,7 +22,10 @@ export function foreignLease(lease: Lease, wanted: string): LeaseholdError {
   if (stored === wanted) return lostLabel(stored, name, namespace);
   const where = namespace === undefined ? [] : ['-n', namespace];
   const intro = `Lease ${name} cannot be used for this ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one`;
-  return errorWithMessage('FOREIGN_LEASE', suggesting(intro, ['leasehold', 'describe', name, ...where]));
+  return errorWithMessage(
+    'FOREIGN_LEASE',
+    suggesting(intro, ['leasehold', 'describe', name, ...where]),
+  );
 }
 
 function userOf(lease: Lease): string {

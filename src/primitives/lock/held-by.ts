@@ -65,12 +65,15 @@ export function describeHolders(
   { isWaiting = false, namesRelease = false }: SilenceAdvice = {},
 ): Message | undefined {
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
-  if (view.isFiltered && !view.synced) return { text: `busy, with about ${String(queue.length)} waiters` };
+  if (view.isFiltered && !view.synced)
+    return { text: `busy, with about ${String(queue.length)} waiters` };
   const { deaths, sessions, deps } = context;
   const silent = holders.find((entry) => deaths.seemsDead(entry));
   const shown = silent ?? oldestOf(holders);
   if (!shown)
-    return isLockPaused(resized) ? { text: 'paused until somebody runs leasehold resume' } : undefined;
+    return isLockPaused(resized)
+      ? { text: 'paused until somebody runs leasehold resume' }
+      : undefined;
   const holder = deaths.holderOf(shown, name.lease);
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
@@ -110,6 +113,15 @@ export function heldByReservation(
   const message = suggesting(`${text}; if ${holder.owner} has finished, run`, command);
   if (/^\w[\w./@-]*$/.test(holder.owner)) return message;
   // Only the CLI can quote an owner's name for the shell, so applications get a command without that name.
-  const describe: Command = ['leasehold', 'describe', holder.lock ?? holder.session, '-n', namespace];
-  return { ...message, text: suggesting(`${text}; for the ${command[1] ?? ''} command, see`, describe).text };
+  const describe: Command = [
+    'leasehold',
+    'describe',
+    holder.lock ?? holder.session,
+    '-n',
+    namespace,
+  ];
+  return {
+    ...message,
+    text: suggesting(`${text}; for the ${command[1] ?? ''} command, see`, describe).text,
+  };
 }

@@ -760,6 +760,42 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(ticks).toEqual([failed, missed]);
   });
 
+  it('says when a job runs next, unless it is late', async () => {
+    for (const [name, minutes] of [
+      ['punctual', 0],
+      ['unattended', 3 * 24 * 60],
+    ] as const) {
+      const tick = new Date(Date.now() - minutes * 60_000);
+      const plan = { v: 1, everyMs: 86_400_000, atMostMs: 60_000, atLeastMs: 0 };
+      const last = { v: 1, tick, began: tick, process: 'a', session: 'a-1', outcome: 'done' };
+      const annotations = {
+        'schedule.leasehold.dev/plan': JSON.stringify(plan),
+        'schedule.leasehold.dev/last': JSON.stringify(last),
+      };
+      const labels = { 'leasehold.dev/role': 'state' };
+      await send('POST', LEASES, { metadata: { name, labels, annotations }, spec: {} });
+    }
+    const row = (name: string) => page.getByRole('row').filter({ hasText: name });
+    await row('punctual').getByText('runs in').waitFor();
+    await row('unattended').getByText('late', { exact: true }).waitFor();
+    expect(await row('unattended').innerText()).not.toContain('runs in');
+  });
+
+  it('shows a new Event of a job whose state has not changed, without a reload', async () => {
+    const addEvent = (name: string) =>
+      send('POST', '/api/v1/namespaces/default/events', {
+        metadata: { name },
+        involvedObject: { kind: 'Lease', namespace: 'default', name: 'report' },
+        reason: 'Tested',
+        message: `the ${name} Event`,
+      });
+    await addEvent('first');
+    await startJob('report');
+    await page.getByText('the first Event').waitFor();
+    await addEvent('second');
+    await page.getByText('the second Event').waitFor();
+  });
+
   it('updates the counts to match the search', async () => {
     const first = await client('first');
     await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));

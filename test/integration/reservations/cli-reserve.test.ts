@@ -69,14 +69,17 @@ test.for([
     const config = load(fixture().cluster.kubeconfig()) as { contexts: object[] };
     const contexts = [{ ...config.contexts[0], name: 'prod eu' }];
     // Without a current context, only a command with `--context` finds the cluster.
-    const file = await fixture().file(JSON.stringify({ ...config, contexts, 'current-context': '' }));
+    const file = await fixture().file(
+      JSON.stringify({ ...config, contexts, 'current-context': '' }),
+    );
     const flags = ['--kubeconfig', file, '--context', 'prod eu', '-n', fixture().namespace];
     const blocked = fixture().start(verb, ...flags, ...words);
     await blocked.printedToStderr(/has finished, run: .*\n/);
     if (source !== 'an event') await blocked.finished;
     const advice = blocked.errors.trimEnd().split('\n').at(-1) ?? '';
     const [, command = ''] = advice.split('has finished, run: leasehold ');
-    const split = await Program.spawn('sh', ['-c', String.raw`printf '%s\n' ${command}`], {}).finished;
+    const split = await Program.spawn('sh', ['-c', String.raw`printf '%s\n' ${command}`], {})
+      .finished;
     const unreserved = await Program.start(split.output.trimEnd().split('\n'), {}).finished;
     expect(unreserved.code, unreserved.errors).toBe(0);
     await blocked.finished;

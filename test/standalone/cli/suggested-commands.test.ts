@@ -94,7 +94,9 @@ describe('a suggested command', () => {
     expect(cmd`leasehold ls`).toBe('leasehold ls --in-cluster');
     expect(cmd`kubectl get pods`).toBe('kubectl get pods --kubeconfig /dev/null');
     expect(helmCmd`helm list`).toBe('helm list --kubeconfig /dev/null');
-    expect(messageText(suggesting('run', ['leasehold', 'ls']))).toBe('run: leasehold ls --in-cluster');
+    expect(messageText(suggesting('run', ['leasehold', 'ls']))).toBe(
+      'run: leasehold ls --in-cluster',
+    );
   });
 
   it.each(['-x1', '--', '--force', '-a b'])('puts the name %s last, after `--`', (name) => {

@@ -80,8 +80,6 @@ function lines({ level, message, remedy }: Finding): string[] {
     ...rest.map((line) => INDENT + line),
     ...(remedy === undefined
       ? []
-      : wrapped(`-> ${printable(remedy)}`, COLUMNS - INDENT.length).map(
-          (line) => INDENT + line,
-        )),
+      : wrapped(`-> ${printable(remedy)}`, COLUMNS - INDENT.length).map((line) => INDENT + line)),
   ];
 }

@@ -17,7 +17,11 @@ export class WaitReporter {
   #isMuted = false;
   #cancel: () => void;
 
-  constructor(clock: Clock, cause: () => WaitCause | undefined, report: (message: Message) => void) {
+  constructor(
+    clock: Clock,
+    cause: () => WaitCause | undefined,
+    report: (message: Message) => void,
+  ) {
     this.#clock = clock;
     this.#cause = cause;
     this.#report = report;
