@@ -181,3 +181,12 @@ export function unlisted(
   const patterns = BREAKS.flatMap((entry) => entry[kind] ?? []);
   return findings.filter((finding) => !patterns.some((pattern) => pattern.test(finding)));
 }
+
+/** Removes the fields of listed breaks, which name them by their path, such as `.holders.0.mode` or `watch.mode`. */
+export function withoutBreaks(value: unknown, path = ''): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const kept = Object.entries(value)
+    .filter(([key]) => unlisted('json', [`${path}.${key}`]).length > 0)
+    .map(([key, field]) => [key, withoutBreaks(field, `${path}.${key}`)] as const);
+  return Array.isArray(value) ? kept.map(([, field]) => field) : Object.fromEntries(kept);
+}

@@ -1,14 +1,9 @@
 // @module-tag long
 import { describe, expect, test } from 'vitest';
 import { MAIN, Program, type Finished } from '../../../harness/process/program.ts';
-import { reservationIdentity } from '../../../src/admin/commands/reserve/identity.ts';
-import { reserve as reserveLock } from '../../../src/admin/commands/reserve/reserve.ts';
-import { ClientCore } from '../../../src/client/client-core.ts';
-import { openCluster } from '../../../src/kube/cluster.ts';
-import { Principal } from '../../../src/kube/principal.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
-import { productionDeps } from '../../../src/util/deps.ts';
 import { useFixture } from '../../support/fixture.ts';
+import { storeReservation } from './store-reservation.ts';
 
 const fixture = useFixture();
 
@@ -51,20 +46,8 @@ test.each([
   expect(errors).toContain(`the owner ${spelling} has invisible characters`);
 });
 
-/** Makes a reservation without the checks of the command. */
-async function storeReservation(lock: string, owner: string): Promise<void> {
-  const { cluster, namespace } = fixture();
-  const { transport, clock } = await openCluster({ kubeconfig: cluster.kubeconfigPath });
-  const identity = reservationIdentity(owner, undefined);
-  const settings = { namespace, identity, ttl: 300, principal: new Principal(undefined) };
-  const deps = productionDeps(clock, () => undefined);
-  const client = new ClientCore(transport, deps, settings, () => undefined);
-  await reserveLock(client.context, { name: leaseName(lock), owner });
-  await client.close();
-}
-
 test('unreserve ends a stored reservation whose name and owner have invisible characters', async () => {
-  await storeReservation('prod\r', 'bob\r');
+  await storeReservation(fixture(), 'prod\r', 'bob\r');
   const { lease } = leaseName('prod\r');
   expect(await fixture().lease(lease)).toBeDefined();
   expect(await fixture().run('unreserve', 'prod\r', '--owner', 'bob\r')).toMatchObject({ code: 0 });
@@ -80,7 +63,7 @@ test.each([
   ['Alice@Example.com', 'alice@example.com'],
   ['run-7 ', 'run-7'],
 ])('unreserve names the owner %j if it is given %j', async (stored, typed) => {
-  await storeReservation('prod', stored);
+  await storeReservation(fixture(), 'prod', stored);
   const { errors, ...rest } = await fixture().run('unreserve', 'prod', '--owner', typed);
   expect(rest).toMatchObject({ code: 0, output: '' });
   await unreserveWith(adviceIn(errors, /reserved with (--owner .*)/));

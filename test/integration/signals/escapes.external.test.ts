@@ -122,7 +122,7 @@ needs(TERMINAL, installed('setsid', 'util-linux')).describe('a process that esca
       await program.printed(/exit 137/);
       await eventually('the release', async () => !(await fixture().lease('inner')));
       expect(program.output.match(/SIGTERM/g)).toHaveLength(1);
-      expect(program.errors).toContain('the command has crashed');
+      expect(program.errors).toContain('the command was killed');
     });
 
     test('a daemon without the variable LEASEHOLD_SUPERVISOR stays', async () => {

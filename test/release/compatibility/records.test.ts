@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
-import { unlisted } from '../breaks.ts';
+import { withoutBreaks } from '../breaks.ts';
 import { VERSIONS, type Version } from './builds.ts';
 import { MixedCluster, withoutTimes, type Application } from './mixed-cluster.ts';
 
@@ -38,15 +38,6 @@ async function json(version: Version, ...words: readonly string[]): Promise<Docu
   const { code, output, errors } = await cluster.run(version, ...words, '-o', 'json');
   expect({ version, words, code, errors }).toMatchObject({ code: 0 });
   return JSON.parse(output, withoutTimes) as Document;
-}
-
-/** Removes the fields of listed breaks, which name them by their path, such as `.holders.0.mode` or `watch.mode`. */
-function withoutBreaks(value: unknown, path = ''): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  const kept = Object.entries(value)
-    .filter(([key]) => unlisted('json', [`${path}.${key}`]).length > 0)
-    .map(([key, field]) => [key, withoutBreaks(field, `${path}.${key}`)] as const);
-  return Array.isArray(value) ? kept.map(([, field]) => field) : Object.fromEntries(kept);
 }
 
 function fieldsOf(document: unknown, command: string): string[] {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { withoutBreaks } from '../breaks.ts';
 import { MixedCluster, withoutTimes } from './mixed-cluster.ts';
 
 it('a released client waits behind a reservation beyond the TTL of its entry, and gets the lock after unreserve', async () => {
@@ -23,7 +24,7 @@ it('a released client waits behind a reservation beyond the TTL of its entry, an
       return JSON.parse(output, withoutTimes) as object;
     }),
   );
-  expect(current).toMatchObject(released);
+  expect(current).toMatchObject(withoutBreaks(released, 'describe') as object);
 
   expect(await cluster.run('current', 'unreserve', ...owned)).toMatchObject({ code: 0 });
   expect(await granted).toBeGreaterThan(BigInt(token));
