@@ -28,7 +28,7 @@ const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   },
 };
 
-type Fixture = Awaited<ReturnType<typeof createFixture>>;
+export type Fixture = Awaited<ReturnType<typeof createFixture>>;
 
 /** Creates a namespace, and helpers that run the CLI in it. */
 async function createFixture() {

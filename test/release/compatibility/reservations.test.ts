@@ -24,7 +24,7 @@ it('a released client waits behind a reservation beyond the TTL of its entry, an
       return JSON.parse(output, withoutTimes) as object;
     }),
   );
-  expect(current).toMatchObject(withoutBreaks(released, 'describe') as object);
+  expect(current).toMatchObject(withoutBreaks(released) as object);
 
   expect(await cluster.run('current', 'unreserve', ...owned)).toMatchObject({ code: 0 });
   expect(await granted).toBeGreaterThan(BigInt(token));

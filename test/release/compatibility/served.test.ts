@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { childrenOf, type Program } from '../../../harness/process/program.ts';
+import { withoutBreaks } from '../breaks.ts';
 import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
 import {
   MixedCluster,
@@ -56,7 +57,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
           return JSON.parse(output, withoutTimes) as unknown;
         }),
       );
-      expect(current).toMatchObject(released as object);
+      expect(current).toMatchObject(withoutBreaks(released) as object);
       await clients.released.call('release', 'shown');
       await clients.current.call('release', 'shared');
     },
@@ -73,8 +74,6 @@ it.concurrent.for(BOTH_WAYS)(
       cluster.joinServed(other, 'waits'),
     ]);
     const fence = await dies.call('lock', 'left');
-    // This call also opens the client's connection. The oldest version of the lock server does not confirm a wait if
-    // the request arrives while the client connects.
     expect(await waits.call('tryLock', 'left')).toBe(false);
     const next = waits.call('lock', 'left');
     await waits.call('waits', 'left');

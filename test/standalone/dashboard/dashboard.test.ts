@@ -21,6 +21,7 @@ import {
 } from '../../../src/dashboard/server/pod-context.ts';
 import { History, spansOf } from '../../../src/dashboard/server/timeline.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
+import type { Requests } from '../../../src/kube/transport/requests.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { ChangeTracker } from '../../../src/inspect/changes.ts';
@@ -265,7 +266,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
 
 it('the dialog for a resignation speaks of leaders, and not of a lock', async () => {
   const action = actionOn('resign', { namespace: 'ns', lease: 'ingest' });
-  expect(await previewAction(action, snapshotOf([]), {} as Transport)).toEqual({
+  expect(await previewAction(action, snapshotOf([]), {} as Requests)).toEqual({
     risk: { tone: 'good', text: 'Two processes cannot lead at once.' },
   });
 });

@@ -96,7 +96,7 @@ function wait(name: string, options = {}) {
 }
 
 async function patchSession(spec: { holderIdentity?: string; renewTime?: string }): Promise<void> {
-  const { name, uid = '' } = world.sessionOf('web');
+  const { name, uid } = world.sessionOf('web');
   await leaseApi(viewer.requests, 'default', 1_000).patch(name, { metadata: { uid }, spec });
 }
 
@@ -226,7 +226,7 @@ const UNAWAITED: Readonly<Record<string, Case>> = {
     reach: async () => {
       const { view } = await readPage();
       const { attempt } = must(view?.kind === 'Lock' ? view.holders[0] : undefined);
-      const { name, uid = '' } = world.sessionOf('web');
+      const { name, uid } = world.sessionOf('web');
       const metadata = { uid, annotations: { [VOID_ANNOTATION]: attempt } };
       world.crash(holder);
       await leaseApi(viewer.requests, 'default', 1_000).patch(name, { metadata });
