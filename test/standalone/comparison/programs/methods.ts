@@ -123,6 +123,17 @@ const USES: Record<string, Use> = {
     await held.release();
     await locks.tryAcquire();
   },
+  async 'a leader that is stopped'({ self, rival, record }) {
+    const stop = new AbortController();
+    const leading = self
+      .election('x')
+      .run(({ signal }) => firstAbort(signal), { signal: stop.signal });
+    await sleep(PROPAGATION_MS);
+    const next = rival.election('x').acquire();
+    stop.abort();
+    await leading;
+    record('the successor leads', (await next).valid);
+  },
   async 'an election'({ self, rival, record }) {
     const first = self.election('x', { identity: 'first', priority: 1 });
     const second = rival.election('x', { identity: 'second', priority: 1 });
