@@ -15,6 +15,9 @@ export interface Break {
   readonly json?: readonly RegExp[];
 }
 
+/** In a generated program, one hold that ends at another time shifts all that follows. It must still cause no violation. */
+export const ALL_BUT_VIOLATIONS = /^(?!violations)/;
+
 export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.11.0.' },
 
@@ -69,6 +72,16 @@ export const BREAKS: readonly Break[] = [
           /^(lock\.run with atMost|@Locked in an expiring @Locked) (ignores its signal|never ends)/,
         facts: /^self (emits (released|lost|session-lost|api-trouble)|sends GET (x|outer))\b/,
       },
+      // A short-lived process closes during the grace period.
+      {
+        programs:
+          /^(lock\.run with atMost|@Locked in an expiring @Locked) (ignores its signal|never ends).*short-lived$/,
+        facts: /^self (emits session-ended,|last close resolves,|sends (DELETE|PUT) )/,
+      },
+      {
+        programs: /^generated callers \d+ of (lock|write|lockAll|semaphore)\.run.*with atMost/,
+        facts: ALL_BUT_VIOLATIONS,
+      },
     ],
   },
   {
@@ -83,11 +96,23 @@ export const BREAKS: readonly Break[] = [
         programs: /^job\.tryRun never ends/,
         facts: /^self (emits (exiting|session-lost) rises|.* falls)$/,
       },
+      {
+        programs: /^job\.run with retries never ends, (in an outage|paused|without its session)/,
+        facts: /^self (emits exiting rises|.* falls)$/,
+      },
     ],
   },
   { step: 'The callback of an election must not return early.', types: [/leader-returned/] },
 
-  { step: 'Permits pass within a process.' },
+  {
+    step: 'Permits pass within a process.',
+    compare: [
+      {
+        programs: /^generated callers (17|30|59) of semaphore\.run.*in one process$/,
+        facts: ALL_BUT_VIOLATIONS,
+      },
+    ],
+  },
 
   // Jobs
   {
@@ -113,6 +138,17 @@ export const BREAKS: readonly Break[] = [
     step: 'An aborted callback that rejects keeps its hold for 3 s.',
     compare: [
       { programs: /rejects on its signal/, facts: /(\(ms\)|emits (close-waits|expired)) rises/ },
+      // The outer method expires, and rejects with the error of its cleanup.
+      {
+        programs: /^@Locked as a cleanup /,
+        facts: /^(self|rival) (emits|sends|call fails|(last )?close resolves,) /,
+      },
+      {
+        programs:
+          /^(@LeaderOnly with @Locked ignores its signal, without its session|generated callers 59 of shards\.run)/,
+        facts: /\(ms\) rises$/,
+      },
+      { programs: /^generated callers .*with close/, facts: ALL_BUT_VIOLATIONS },
     ],
   },
 

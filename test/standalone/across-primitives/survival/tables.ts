@@ -19,6 +19,7 @@ interface Promises {
   readonly failover: Promised;
 }
 
+const CRASH_DELAY = 3 * SECOND;
 const TICK = 4 * SECOND;
 const frequentJob = drivers.job({ every: TICK });
 /** Its first tick is 20 s after the start of virtual time. */
@@ -28,7 +29,7 @@ export function faultTable(ttl: number, waiterTtl = ttl): [string, drivers.Drive
   // The bounds of docs/protocol/outages.md and sessions.md. The other rows follow the guide of their primitive.
   const lock: Promises = {
     death: { within: ttl + 8 * SECOND, firstRun: /TIMEOUT.*seems dead/ },
-    provenDeath: { within: 3 * SECOND },
+    provenDeath: { within: CRASH_DELAY + 3 * SECOND },
     shutdown: { within: 3 * SECOND },
     failover: { within: 15 * SECOND },
   };
@@ -88,7 +89,12 @@ export function faultTable(ttl: number, waiterTtl = ttl): [string, drivers.Drive
     ],
     ['client of a lock server', drivers.serverClient, death({ within: clientLost })],
     ['lock server', drivers.lockServer, death({ within: serverLost })],
-    ['lock server and its client', drivers.serverAndClient, death({ within: bothLost })],
+    [
+      'lock server and its client',
+      drivers.serverAndClient,
+      // Only the next server sees that the client is dead, so the two delays add up.
+      { ...death({ within: bothLost }), provenDeath: { within: 2 * CRASH_DELAY + 3 * SECOND } },
+    ],
   ];
 }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { callbackApis } from '../../contract/callback-apis.ts';
-import { plans } from '../../contract/caller-plans.ts';
+import { plans, type Plan } from '../../contract/caller-plans.ts';
 import { Scenario, type Connect } from '../../contract/caller-scenario.ts';
 import { SERVICE } from '../../contract/protected-work.ts';
 import type { Build } from '../build.ts';
@@ -20,7 +20,7 @@ export function* generatedCallers(build: Build, count: number): Iterable<Program
     const samples = fc.sample(fc.tuple(plan, plan, fc.boolean()), { seed: 1, numRuns: count });
     for (const [index, sample] of samples.entries()) {
       yield inTestCluster(
-        `generated callers ${String(index)} of ${api}`,
+        `generated callers ${String(index)} of ${api}${featuresOf(sample)}`,
         async ({ cluster, trace }) => {
           if (traits.hasServer) cluster.server(SERVICE);
           const traced: Connect = async (client) =>
@@ -33,4 +33,13 @@ export function* generatedCallers(build: Build, count: number): Iterable<Program
       );
     }
   }
+}
+
+/** Names what a sample uses, so that a listed difference can exempt only those samples. */
+function featuresOf([first, second, sharesProcess]: readonly [Plan, Plan, boolean]): string {
+  return [
+    (first.atMost ?? second.atMost) === undefined ? '' : ', with atMost',
+    JSON.stringify([first, second]).includes('"close"') ? ', with close' : '',
+    sharesProcess ? ', in one process' : '',
+  ].join('');
 }
