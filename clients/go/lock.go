@@ -85,7 +85,7 @@ func withParameter(key, value string) LockOption {
 }
 
 // Lock returns the exclusive lock with this name. Waiters get it in order of arrival, with
-// the exceptions under "Order" in docs/guides/locks.md#locks.
+// the exceptions in docs/guides/locks.md#order.
 func (c *Client) Lock(name string, options ...LockOption) *Locker {
 	return &Locker{c, name, slices.Clone(options)}
 }

@@ -96,7 +96,7 @@ export class Leasehold implements AsyncDisposable {
     return this.#lock(name, 'exclusive', options);
   }
 
-  /** Returns the read-write lock with this name. See `docs/guides/locks.md#semaphores-and-read-write-locks`. */
+  /** Returns the read-write lock with this name. See `docs/guides/locks.md#read-write-lock`. */
   readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
     const read = this.#lock(name, 'shared', options);
     return this.#proxy.wrap(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
@@ -104,7 +104,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns an object that acquires all the named locks together, or none of them. Needs at least one name. The locks
-   * are the same as those of `lock(name)`. See `docs/guides/locks.md#several-locks-and-deadlocks`.
+   * are the same as those of `lock(name)`. See `docs/guides/locks.md#take-all-locks-or-none`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     // JavaScript may pass an iterator, which can be read only once.
@@ -114,7 +114,7 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/locks.md#semaphores-and-read-write-locks` shows
+   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/locks.md#change-the-number` shows
    * how to change it.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {

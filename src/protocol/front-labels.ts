@@ -1,6 +1,6 @@
 /**
  * The labels that name the sessions at the front of a busy lock. A waiter far back selects its label in its watch, and
- * so receives no events until it is near the front. See "Front labels" in docs/protocol/locks.md#busy-locks.
+ * so receives no events until it is near the front. See docs/protocol/locks.md#front-labels.
  */
 import type { Entry } from './entry.ts';
 import type { LockRecord } from './record.ts';

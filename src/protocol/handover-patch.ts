@@ -6,7 +6,7 @@ import { settledLease, type Settlement } from './settle.ts';
 /**
  * Returns a JSON patch by which an exclusive holder releases a lock and grants it to the next waiters. The patch tests
  * what the grant depends on instead of the resourceVersion, so it does not conflict with a process that joins the
- * queue. See "Handover" in docs/protocol/locks.md#busy-locks.
+ * queue. See docs/protocol/locks.md#handover.
  *
  * @param settlement - the result of `settle()` with the holder leaving
  * @returns undefined if the settlement needs a compare-and-swap

@@ -49,7 +49,7 @@ export interface ElectionOptions {
   /**
    * Returns whether this process may lead. It is called every `retryPeriod`. Any result except `true` means unhealthy,
    * and so does an error. An unhealthy candidate does not try to lead, and an unhealthy leader resigns: see
-   * `docs/guides/elections.md#elections`.
+   * `docs/guides/elections.md#options`.
    */
   readonly health?: () => boolean | Promise<boolean>;
   /** A call of `health` that takes longer than this counts as unhealthy. The default is 1 s. */

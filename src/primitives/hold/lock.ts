@@ -12,7 +12,7 @@ import { tryHold, untilHeld } from './until-held.ts';
 
 /**
  * A lock between processes, granted in the order of arrival. If the holder dies, the next waiter gets it after a TTL.
- * Create it with {@link Leasehold.lock}. For exceptions to the order, see `docs/guides/locks.md#locks`.
+ * Create it with {@link Leasehold.lock}. For exceptions to the order, see `docs/guides/locks.md#order`.
  */
 export class Lock {
   readonly name: string;
@@ -127,7 +127,7 @@ export class Lock {
 
   /**
    * Asks the current holders to release the lock: their `held.releaseRequested` aborts. Each holder decides whether to release.
-   * See `docs/guides/locks.md#locks`.
+   * See `docs/guides/locks.md#ask-a-holder-to-release`.
    *
    * @returns the number of holders: 0 if the lock is free
    * @throws LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`, `API_UNREACHABLE`

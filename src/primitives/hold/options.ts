@@ -26,7 +26,7 @@ export interface AcquireOptions {
   readonly reentrant?: boolean;
   /**
    * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. If false (the default), a deadlock only logs a
-   * warning. Set this option only if the caller keeps its other locks until the wait ends: see `docs/guides/locks.md#several-locks-and-deadlocks`.
+   * warning. Set this option only if the caller keeps its other locks until the wait ends: see `docs/guides/locks.md#fail-a-deadlocked-wait`.
    */
   readonly detectDeadlock?: DetectDeadlock;
   /**
@@ -56,7 +56,7 @@ export interface TryResult<T> {
 
 export type TryOptions = Omit<AcquireOptions, 'timeout' | 'detectDeadlock'>;
 
-/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/locks.md#several-locks-and-deadlocks`. */
+/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/locks.md#fail-a-deadlocked-wait`. */
 export type DetectDeadlock =
   | boolean
   | {
@@ -69,7 +69,7 @@ export type DetectDeadlock =
 export interface SemaphoreOptions extends LockOptions {
   /**
    * The number of permits across the namespace, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the
-   * same time; see `docs/guides/locks.md#semaphores-and-read-write-locks`.
+   * same time; see `docs/guides/locks.md#limits-of-shared-locks`.
    */
   readonly permits: number;
 }

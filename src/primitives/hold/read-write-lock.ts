@@ -8,7 +8,7 @@ import type { Lock } from './lock.ts';
  * {@link Leasehold.readWriteLock}.
  *
  * Processes get it in the order of arrival, so writers do not starve. For exceptions to the order, see
- * `docs/guides/locks.md#locks`.
+ * `docs/guides/locks.md#order`.
  *
  * A reader cannot become a writer: acquiring `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring
  * `read` inside `write.run()`.

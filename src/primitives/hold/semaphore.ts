@@ -12,7 +12,7 @@ import { tryHold, untilHeld } from './until-held.ts';
 /**
  * A number of permits that all processes share. They are granted in the order of arrival: small requests do not
  * overtake a large one. Create it with {@link Leasehold.semaphore}. For exceptions to the order, see
- * `docs/guides/locks.md#locks`.
+ * `docs/guides/locks.md#order`.
  */
 export class Semaphore {
   readonly name: string;
@@ -93,7 +93,7 @@ export class Semaphore {
 
   /**
    * Changes the number of permits. The change applies to all programs that passed the same `permits` option to
-   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/guides/locks.md#semaphores-and-read-write-locks`.
+   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/guides/locks.md#change-the-number`.
    *
    * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *

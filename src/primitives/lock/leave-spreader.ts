@@ -10,7 +10,7 @@ const MAX_SMALL_RECORD = 16;
 /** The longest delay of one leave, and of all leaves of a `close()` together. */
 const MAX_DELAY_MS = 1_000;
 
-/** Spreads the leaves of replicas that stop at the same moment. See "Leave" in docs/protocol/locks.md#crowds. */
+/** Spreads the leaves of replicas that stop at the same moment. See docs/protocol/locks.md#leave. */
 export class LeaveSpreader {
   readonly #closing: AbortSignal;
   #closeDeadline: number | undefined;

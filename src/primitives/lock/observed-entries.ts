@@ -1,4 +1,4 @@
-/** Which sessions a waiter observes, and from when. See "Who observes" in docs/protocol/sessions.md#death. */
+/** Which sessions a waiter observes, and from when. See docs/protocol/sessions.md#who-observes. */
 import type { Entry } from '../../protocol/entry.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 

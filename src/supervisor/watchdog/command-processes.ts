@@ -163,6 +163,7 @@ export class CommandProcesses {
 
   /** Whether a process lives that cannot be a zombie, or a group of another user that has survived our SIGKILL. */
   #isProvenAlive(): boolean {
+    // Scan twice, as in `running`.
     return stateOf(-this.#group) === 'foreign' || this.list().length > 0 || this.list().length > 0;
   }
 

@@ -19,7 +19,7 @@ export interface Rejoined {
 
 /**
  * Joins the queue in the write that releases the lock, for the next caller of this process. See "Rejoin" in
- * docs/protocol/locks.md#busy-locks.
+ * docs/protocol/locks.md#rejoin.
  */
 export class Rejoin {
   readonly #target: LockTarget;
