@@ -377,7 +377,7 @@ test('a namespace admin can install the operator for that namespace by the recip
   await expect(install('--set', 'rbac.roles=false')).rejects.toThrow('need cluster-wide rights');
   expect(await site.kubectl('get', 'secrets,roles,deployments', '-n', 'own')).toBe('');
 
-  const recipe = codeBlockWith(`${chart}/README.md`, 'rbac.roles=false').replace(
+  const recipe = codeBlockWith('docs/operations/install.md', 'rbac.roles=false').replace(
     '{billing}',
     '{own}',
   );
