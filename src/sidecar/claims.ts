@@ -101,7 +101,7 @@ export class Claims {
     const claim = this.#claims.get(id);
     if (!claim) {
       const unknown = `the sidecar knows no id ${id}, perhaps because it has restarted: ${lock} is not held under that id`;
-      throw this.#endReasonOf(id) ?? new LeaseholdError('LOST', unknown);
+      throw errorOf(this.#endReasonOf(id) ?? { code: 'LOST', message: unknown });
     }
     if (claim.lock === lock) return claim;
     throw inUse(id, claim);
@@ -121,7 +121,7 @@ export class Claims {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
-    return end?.message === RELEASED.message ? undefined : end;
+    return end && end.message !== RELEASED.message ? errorOf(end) : undefined;
   }
 
   /** Like {@link release}, for work that has crashed. Returns before the delayed release. */
@@ -165,7 +165,7 @@ export class Claims {
 
   #create(id: string, spec: ClaimSpec, owner: Owner | undefined): Claim {
     const end = this.#endReasonOf(id);
-    if (end) throw end;
+    if (end) throw errorOf(end);
     const { signal: closing } = this.#closing;
     if (closing.aborted) throw reasonOf(closing);
     if (this.#claims.size >= MAX_CLAIMS) {
@@ -186,10 +186,9 @@ export class Claims {
   }
 
   /** Returns why the acquisition with this id ended. Returns undefined if the id is unused or has been forgotten. */
-  #endReasonOf(id: string): LeaseholdError | undefined {
+  #endReasonOf(id: string): EndReason | undefined {
     const ending = this.#finished.get(id);
-    if (!ending || this.#timing.clock.now() >= ending.until) return undefined;
-    return new LeaseholdError(ending.code, ending.message);
+    return ending && this.#timing.clock.now() < ending.until ? ending : undefined;
   }
 
   #noteRejection(id: string): void {
@@ -203,6 +202,10 @@ export class Claims {
     if (this.#finished.size > MAX_FINISHED_IDS)
       this.#finished.delete(this.#oldest.next().value ?? id);
   }
+}
+
+function errorOf({ code, message }: Pick<EndReason, 'code' | 'message'>): LeaseholdError {
+  return new LeaseholdError(code, message);
 }
 
 function inUse(id: string, { lock, mode }: Claim): HttpError {
