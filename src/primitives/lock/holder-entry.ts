@@ -47,7 +47,7 @@ export class HolderEntry extends ProcessHold {
   #mode: Mode;
   /** How many callers have held the lock through this entry. */
   #turns = 0;
-  /** The last resourceVersion of the Lease that is known to contain this entry. */
+  /** The highest resourceVersion of the Lease that is known to contain this entry. */
   #seenInVersion: bigint;
   /**
    * Cancels the next retry of `#verify()`. Defined only while `#verify()` is checking whether this entry is still in
@@ -242,7 +242,8 @@ export class HolderEntry extends ProcessHold {
     if (this.#hasEnded() || !state) return;
     const annotations = state.lease?.metadata.annotations ?? {};
     if (HOLDER_PREFIX + this.id in annotations) {
-      this.#seenInVersion = view.version;
+      // A restarted watch may begin with an older version, which must not lower the token of a passed permit.
+      if (view.version > this.#seenInVersion) this.#seenInVersion = view.version;
       const reason = annotations[RELEASE_PREFIX + this.id];
       if (reason !== undefined) this.onReleaseRequested(reason);
       this.#updateSupervisor();

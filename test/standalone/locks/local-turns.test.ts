@@ -170,6 +170,25 @@ describe('a busy semaphore', () => {
     expect(seen.rejected).toBeLessThan(seen.calls / 100);
   });
 
+  it('never lowers the token of a passed permit when a restarted watch is stale', async () => {
+    const { world, time, a } = new BusyWorld();
+    world.loop(20, () => world.pool('a', 10).run(() => world.work(20)));
+    await time.advance(2_000);
+    for (const server of world.controlPlane.servers) server.lag = 1;
+    // With jitter, the newer events arrive some time after the stale state.
+    world.latency = () => 20 * world.random();
+    world.cacheLag = 3;
+    for (let restart = 0; restart < 10; restart += 1) {
+      for (const watch of [...a.requests.watches]) watch.expire();
+      await time.advance(1_000);
+    }
+    const tokens = a
+      .eventsOf('acquired')
+      .flatMap(({ how, fence }) => (how === 'local' ? fence : []));
+    expect(tokens.length).toBeGreaterThan(1_000);
+    expect(tokens.filter((token, index) => token < (tokens[index - 1] ?? 0n))).toEqual([]);
+  });
+
   it.each([
     ['an error', '1m', () => Promise.reject(new Error('failed'))],
     ['an expiry', '20ms', () => Promise.resolve()],

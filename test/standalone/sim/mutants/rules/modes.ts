@@ -237,6 +237,15 @@ export const modes: Rules = {
     replace: '',
     shownBy: { test: 'test/standalone/locks/local-turns.test.ts' },
   },
+  'stale-watch-lowers-token': {
+    rule: 'has the newest version in which that process has seen its entry',
+    without:
+      'After a watch has restarted, a slot of a pool rejects the next caller of the same process.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'view.version > this.#seenInVersion',
+    replace: 'true',
+    shownBy: { test: 'test/standalone/locks/local-turns.test.ts' },
+  },
   'resize-starves': {
     rule: 'After a conflict it is a JSON patch',
     without: 'A resize loses every compare-and-swap.',
