@@ -21,7 +21,7 @@ export class Checker {
   constructor(evidence: Evidence) {
     this.evidence = evidence;
     this.gaps = new GrantGaps(evidence, this.#waits);
-    this.#rules = [new Exclusion(), new Outcomes(), this.gaps];
+    this.#rules = [new Exclusion(this.#waits), new Outcomes(), this.gaps];
   }
 
   see(entry: Entry): void {

@@ -1,7 +1,22 @@
 import { wasValid, nameOf, type Claim } from './claims.ts';
-import type { Entry } from './history.ts';
+import { workerOf, type Entry } from './history.ts';
 import { DefaultMap, Rule, type Change } from './rule.ts';
-import type { Wait } from './waits.ts';
+import type { Wait, Waits } from './waits.ts';
+
+/** The earlier hold with which the fencing token of a hold is compared. */
+interface Bound {
+  readonly before: Claim | undefined;
+  readonly mayEqual?: boolean;
+}
+
+/** What the token of a permit depends on. */
+interface PermitRequest {
+  /** The holds with the highest token when the call began: of all processes, and of the caller's own. */
+  readonly highest: Claim | undefined;
+  readonly highestOwn: Claim | undefined;
+  /** The tokens of the permits that have passed within a process since then. */
+  readonly passed: Set<bigint>;
+}
 
 class LockClaims {
   /** The holds of this lock that are still active at the current position in the history. */
@@ -19,12 +34,12 @@ class LockClaims {
    */
   highest?: Claim;
   highestAlone?: Claim;
+  readonly highestOfWorker = new Map<string, Claim>();
   /**
    * Holds (intervals in which a process held the lock) that had already expired when the worker recorded them. A late
-   * renewal can still make such a hold valid, and only then is its fencing token checked. The map's value is the
-   * earlier hold whose token must be lower.
+   * renewal can still make such a hold valid, and only then is its fencing token checked.
    */
-  readonly expired = new Map<Claim, Claim | undefined>();
+  readonly expired = new Map<Claim, Bound>();
 }
 
 /**
@@ -35,21 +50,33 @@ class LockClaims {
  *
  * - An exclusive hold needs a higher token than all earlier holds.
  * - A reader needs a higher token than all earlier writers.
- * - A permit needs a higher token than all holds that began before the permit was requested.
+ * - A granted permit needs a higher token than all holds that began before the permit was requested.
+ * - A permit that has passed within a process needs at least the token of that process's own earlier holds.
  *
  * The tokens of two readers are not compared, because the histories do not show which reader got the lock first. The
  * same applies to two permits that were requested concurrently.
  */
 export class Exclusion extends Rule {
   readonly #locks = new DefaultMap<string, LockClaims>(() => new LockClaims());
-  /** For each acquire call, the hold that had the highest fencing token when the call began. */
-  readonly #highestAtRequest = new WeakMap<Wait, Claim>();
+  readonly #requests = new WeakMap<Wait, PermitRequest>();
+  readonly #waits: Waits;
 
-  see({ line }: Entry, { wait, pending, began, ended }: Change): void {
+  constructor(waits: Waits) {
+    super();
+    this.#waits = waits;
+  }
+
+  see({ from, line }: Entry, { wait, pending, began, ended }: Change): void {
     for (const claim of ended) this.#end(claim, line.at);
-    if (wait && line.type === 'wait') {
-      const { highest } = this.#locks.of(wait.lock);
-      if (highest) this.#highestAtRequest.set(wait, highest);
+    if (wait?.beside?.mode === 'permit' && line.type === 'wait') {
+      const { highest, highestOfWorker } = this.#locks.of(wait.lock);
+      const highestOwn = highestOfWorker.get(workerOf(from.process));
+      this.#requests.set(wait, { highest, highestOwn, passed: new Set() });
+    }
+    // The event does not name the call, and a sidecar reports it for its worker.
+    if (line.type === 'event' && line.event.type === 'acquired' && line.event.how === 'local') {
+      for (const waiting of this.#waits.waitingFor(String(line.event.lock)))
+        this.#requests.get(waiting)?.passed.add(BigInt(String(line.event.fence)));
     }
     if (pending) this.#begin(pending);
     if (began && this.#locks.of(began.lock).open.has(began)) this.#checkExpired(began);
@@ -63,12 +90,19 @@ export class Exclusion extends Rule {
   #begin(claim: Claim, wait?: Wait): void {
     const ofLock = this.#locks.of(claim.lock);
     ofLock.open.add(claim);
-    let before = claim.beside ? ofLock.highestAlone : ofLock.highest;
-    if (claim.beside?.mode === 'permit') before = wait && this.#highestAtRequest.get(wait);
+    const bound = this.#boundOf(claim, wait);
     // If the hold is already expired, check its fencing token later. A renewal may still be in flight, and its response
     // would make the hold valid.
-    if (wasValid(claim)) this.#compareFence(claim, before);
-    else ofLock.expired.set(claim, before);
+    if (wasValid(claim)) this.#compareFence(claim, bound);
+    else ofLock.expired.set(claim, bound);
+  }
+
+  #boundOf({ lock, beside, fence }: Claim, wait: Wait | undefined): Bound {
+    const { highest, highestAlone } = this.#locks.of(lock);
+    if (beside?.mode !== 'permit') return { before: beside ? highestAlone : highest };
+    const request = wait && this.#requests.get(wait);
+    if (request?.passed.has(fence)) return { before: request.highestOwn, mayEqual: true };
+    return { before: request?.highest };
   }
 
   /**
@@ -77,20 +111,22 @@ export class Exclusion extends Rule {
    */
   #checkExpired(claim: Claim): void {
     const { expired: expiredClaims } = this.#locks.of(claim.lock);
-    if (!expiredClaims.has(claim) || !wasValid(claim)) return;
-    this.#compareFence(claim, expiredClaims.get(claim));
+    const bound = expiredClaims.get(claim);
+    if (!bound || !wasValid(claim)) return;
+    this.#compareFence(claim, bound);
     expiredClaims.delete(claim);
   }
 
-  /** Reports a violation unless the fencing token of `claim` is higher than that of the earlier hold `before`. */
-  #compareFence(claim: Claim, before: Claim | undefined): void {
+  #compareFence(claim: Claim, { before, mayEqual }: Bound): void {
     const ofLock = this.#locks.of(claim.lock);
-    if (before && claim.fence <= before.fence) {
+    if (before && (mayEqual ? claim.fence < before.fence : claim.fence <= before.fence)) {
       const { lock, from } = claim;
       const message = `the fencing token of ${lock} did not grow: ${nameOf(claim)} came after ${nameOf(before)}`;
       this.violate('fence', lock, from, message);
     }
     ofLock.highest = higher(ofLock.highest, claim);
+    const worker = workerOf(claim.process);
+    ofLock.highestOfWorker.set(worker, higher(ofLock.highestOfWorker.get(worker), claim));
     if (!claim.beside) ofLock.highestAlone = higher(ofLock.highestAlone, claim);
   }
 

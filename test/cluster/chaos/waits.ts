@@ -39,14 +39,18 @@ export class Waits {
     this.#open.delete(wait);
   }
 
+  waitingFor(lock: string): Wait[] {
+    return [...this.#open].filter((wait) => wait.lock === lock);
+  }
+
   /**
    * Returns the time at which the oldest live waiter began to wait for the lock. Returns `now` if there is no waiter.
    */
   longest(lock: string, now: number): number {
     let earliest = now;
-    for (const { from, lock: wanted, how, at } of this.#open) {
+    for (const { from, how, at } of this.waitingFor(lock)) {
       // Skip downgrades: their callers already hold the lock, so they are not waiters.
-      if (wanted !== lock || how === 'downgrade') continue;
+      if (how === 'downgrade') continue;
       if (from.killed === undefined || from.killed.at > now) earliest = Math.min(earliest, at);
     }
     return earliest;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
-import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
+import { fenceOf, history, hold, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
 
 /** Returns the history lines of a call that holds `weight` permits. The semaphore has four permits in total. */
 function take(
@@ -70,6 +70,29 @@ describe('fencing tokens of permits', () => {
     expect(rules([first, higher])).toEqual([]);
     expect(rules([first, same])).toEqual(['fence']);
     expect(rules([first, lower])).toEqual(['fence']);
+  });
+
+  describe('that have passed within a process', () => {
+    const other = history('w1.1', take(1, 1, 12, 1_050, 3_000, 1_300));
+    const secondCall = (version: number) =>
+      history('w0.1', [...first.lines], take(1, 2, version, 1_200.5, 3_000, 1_300));
+    const acquired = (version: number, how: string): Recorded => {
+      const event = { type: 'acquired', lock: 'a', fence: fenceOf(version), how } as const;
+      return history('w0-sidecar.1', [{ type: 'event', at: 1_200.2, event }]);
+    };
+
+    test('may repeat, and may be lower than those of other processes', () => {
+      expect(rules([other, secondCall(10), acquired(10, 'local')])).toEqual([]);
+    });
+
+    test('must not be lower than those of the same process', () => {
+      expect(rules([secondCall(9), acquired(9, 'local')])).toEqual(['fence']);
+    });
+
+    test('do not excuse a grant', () => {
+      expect(rules([secondCall(10), acquired(10, 'granted')])).toEqual(['fence']);
+      expect(rules([other, secondCall(11), acquired(10, 'local')])).toEqual(['fence']);
+    });
   });
 
   test('need not increase between concurrent requests', () => {
