@@ -15,7 +15,7 @@ import {
 } from './fault-plans.ts';
 import { FaultScheduler } from './faults.ts';
 import { figuresOf, type Figures } from './figures.ts';
-import { monotonic } from './history.ts';
+import { monotonic, sidecarOf } from './history.ts';
 import { LockServers } from './lock-servers.ts';
 import { probeApiServers } from './api-probe.ts';
 import { SeededRandom } from '../../../harness/util/seeded-random.ts';
@@ -136,7 +136,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     stack.defer(() => worker.close());
     workers.push(worker);
     if (!usesSidecar) continue;
-    const own = { ...traits, name: `${traits.name}-sidecar`, supervised: false };
+    const own = { ...traits, name: sidecarOf(traits.name), supervised: false };
     const serving = await WorkerSlot.create(own, cluster, workload, worker);
     stack.defer(() => serving.close());
     sidecars.push(serving);

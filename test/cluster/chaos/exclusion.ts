@@ -1,5 +1,5 @@
 import { wasValid, nameOf, type Claim } from './claims.ts';
-import { workerOf, type Entry } from './history.ts';
+import { sidecarOf, workerOf, type Entry } from './history.ts';
 import { DefaultMap, Rule, type Change } from './rule.ts';
 import type { Wait, Waits } from './waits.ts';
 
@@ -14,7 +14,7 @@ interface PermitRequest {
   /** The holds with the highest token when the call began: of all processes, and of the caller's own. */
   readonly highest: Claim | undefined;
   readonly highestOwn: Claim | undefined;
-  /** The tokens of the permits that have passed within a process since then. */
+  /** The tokens of the permits that have passed within the caller's process since then. */
   readonly passed: Set<bigint>;
 }
 
@@ -75,8 +75,12 @@ export class Exclusion extends Rule {
     }
     // The event does not name the call, and a sidecar reports it for its worker.
     if (line.type === 'event' && line.event.type === 'acquired' && line.event.how === 'local') {
-      for (const waiting of this.#waits.waitingFor(String(line.event.lock)))
+      const reporter = workerOf(from.process);
+      for (const waiting of this.#waits.waitingFor(String(line.event.lock))) {
+        const worker = workerOf(waiting.from.process);
+        if (reporter !== worker && reporter !== sidecarOf(worker)) continue;
         this.#requests.get(waiting)?.passed.add(BigInt(String(line.event.fence)));
+      }
     }
     if (pending) this.#begin(pending);
     if (began && this.#locks.of(began.lock).open.has(began)) this.#checkExpired(began);

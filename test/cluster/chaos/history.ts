@@ -124,6 +124,11 @@ export function workerOf(process: string): string {
   return process.split('.')[0] ?? process;
 }
 
+/** Returns the name of a worker's sidecar. */
+export function sidecarOf(worker: string): string {
+  return `${worker}-sidecar`;
+}
+
 function stringify(line: object): string {
   return JSON.stringify(line, (_, value: unknown) =>
     typeof value === 'bigint' ? String(value) : value,

@@ -93,6 +93,11 @@ describe('fencing tokens of permits', () => {
       expect(rules([secondCall(10), acquired(10, 'granted')])).toEqual(['fence']);
       expect(rules([other, secondCall(11), acquired(10, 'local')])).toEqual(['fence']);
     });
+
+    test('do not excuse a grant of the same token to another process', () => {
+      const granted = history('w1.1', take(1, 1, 10, 1_200.5, 3_000, 1_300));
+      expect(rules([first, granted, acquired(10, 'local')])).toEqual(['fence']);
+    });
   });
 
   test('need not increase between concurrent requests', () => {
