@@ -47,6 +47,7 @@ read -r _`;
  * - `wait` gets no stderr, through which it would take the terminal.
  *
  * dash and BusyBox send themselves SIGINT if the job dies of it. That tells its death from an exit with 130.
+ * Without the `:` after the sentinel's subshell, they would redirect only that subshell's stderr, and print "Killed".
  *
  * A status from 145 to 150 means a suspended job, if the job is still listed. dash lists a finished job one more time.
  */
@@ -54,7 +55,7 @@ const HELPER_SCRIPT = `
 exec ${REPORTS}<&0 <&2
 set -m
 ${SHELL} -c '
-  { (${SHELL} -c "$1" <&${REPORTS} >&${REPORTS}; exit); } 2>/dev/null
+  { (${SHELL} -c "$1" <&${REPORTS} >&${REPORTS}; exit); :; } 2>/dev/null
   echo "ready $$" >&${REPORTS}
   exec ${REPORTS}>&-
   read -r _ <&${CONTROL} || exit 1

@@ -109,6 +109,26 @@ export function transparencyOfHelperShell(shells: Shells): void {
     return finish(terminal, 'zsh -f deploy');
   });
 
+  // The terminal echoes Ctrl-C, and the user's shell may add a line break.
+  for (const [ending, last, key, shown] of [
+    ['an exit', 'exit 3', '', ''],
+    ['Ctrl-C', 'exec sleep 1000', CTRL_C, '^C'],
+  ] as const) {
+    compare(
+      `the terminal shows only the command, up to ${ending}`,
+      `working ${shown}`.trim(),
+      async (terminal, under) => {
+        await terminal.write('step', `echo working; ${last}`);
+        terminal.enter(`PS1="<$((1 + 1))>"; echo "begin $((1 + 1))"; ${under} sh step`);
+        await terminal.shows(/begin 2/);
+        const [start] = await terminal.shows(/.*working/s);
+        terminal.press(key);
+        const [end] = await terminal.shows(/.*(?=<2>)/s);
+        return `${start}${end}`.replaceAll(/\s+/g, ' ').trim();
+      },
+    );
+  }
+
   const VARIABLES = [
     'TF_VAR_db-name=a "b" ${c}\\n',
     'spring.profiles.active=',
