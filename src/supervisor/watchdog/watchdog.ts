@@ -124,11 +124,12 @@ process.on(KILL_NOW, () => {
 });
 process.on('disconnect', () => {
   if (!command) exit();
+  // The user's shell has the terminal again. Until the helper shells are dead, an exit of the command takes it away.
+  command.abandonTerminal();
   if (!command.ending)
     printMessage(
       'the leasehold process has died and cannot renew the lock: terminating the command',
     );
-  command.abandonTerminal();
   // In a nested `leasehold exec`, the command gets no grace period. The outer `leasehold exec` may have lost its lock
   // and killed our parent, so the command must stop immediately.
   terminate(isNested() ? clock.now() : deadline.killAt);
