@@ -121,7 +121,7 @@ export function transparencyOfHelperShell(shells: Shells): void {
         await terminal.write('step', `echo working; ${last}`);
         terminal.enter(`PS1="<$((1 + 1))>"; echo "begin $((1 + 1))"; ${under} sh step`);
         await terminal.shows(/begin 2/);
-        const [start] = await terminal.shows(/.*working/s);
+        const [start] = await terminal.shows(/.*working\s/s);
         terminal.press(key);
         const [end] = await terminal.shows(/.*(?=<2>)/s);
         return `${start}${end}`.replaceAll(/\s+/g, ' ').trim();
