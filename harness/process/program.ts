@@ -136,6 +136,16 @@ export class Program {
     this.child.stdin?.write(text);
   }
 
+  /**
+   * Presses a key in the program's terminal once all its processes are blocked, as they are for a human. A shell that has
+   * just printed its prompt defers SIGINT until the next key, and one that has just forked may not handle it yet.
+   */
+  async press(key: string): Promise<void> {
+    const isBusy = (pid: number): boolean => /^[RD]/.test(stateOf(pid));
+    await eventually('an idle terminal', () => !descendantsOf(this.pid).some(isBusy));
+    this.write(key);
+  }
+
   #untilMatch(pattern: RegExp, text: () => string): Promise<RegExpExecArray> {
     return eventually(`output that matches ${String(pattern)}`, () => {
       const match = pattern.exec(text());

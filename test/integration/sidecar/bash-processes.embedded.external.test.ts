@@ -155,7 +155,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
       });
       terminal.write(`source '${CLIENT}'; leasehold_run terminal sh -c "$WORK"\n`);
       await terminal.printed(/started/);
-      terminal.write('\x03');
+      await terminal.press('\x03');
       await terminal.printed(/interrupted/);
       await (await node.lock('terminal').acquire()).release();
       terminal.write('exit 3\n');

@@ -27,7 +27,7 @@ function useTerminals(shells: Shells) {
 }
 
 async function moveToBackground(terminal: Terminal, tool: number): Promise<void> {
-  terminal.press(CTRL_Z);
+  await terminal.press(CTRL_Z);
   await terminal.untilStopped();
   terminal.enter('bg');
   await untilRunning(tool);
@@ -44,12 +44,12 @@ export function jobControl(shells: Shells): void {
     await terminal.openGate();
     for (let round = 0; round < 2; round += 1) {
       await terminal.expectToolReads(tool);
-      terminal.press(CTRL_Z);
+      await terminal.press(CTRL_Z);
       await terminal.untilStopped();
       terminal.enter('fg');
     }
     await terminal.expectToolReads(tool);
-    terminal.press(CTRL_C);
+    await terminal.press(CTRL_C);
     expect(await terminal.exitCodeOf(leasehold)).toBe(130);
   });
 
@@ -107,7 +107,7 @@ export function jobControl(shells: Shells): void {
   test.concurrent.for(['TERM', 'KILL'])('kill -%s ends a suspended job', async (signal) => {
     using terminal = await open(`${exec(`kill-${signal}`)} tool`);
     const { tool, leasehold } = await terminal.untilToolStarts();
-    terminal.press(CTRL_Z);
+    await terminal.press(CTRL_Z);
     await terminal.untilStopped();
     // Unlike the other shells, dash does not continue a job that it signals.
     terminal.enter(`kill -${signal} %1; bg`);
@@ -185,7 +185,7 @@ export function jobControlWithExpiry(shells: Shells): void {
   test.concurrent('a job that is suspended past its TTL is killed, and exits with 79', async () => {
     using terminal = await open(`${exec('suspended', '6s')} tool`);
     const { tool, leasehold } = await terminal.untilToolStarts();
-    terminal.press(CTRL_Z);
+    await terminal.press(CTRL_Z);
     await terminal.untilStopped();
     await untilDead(tool);
     await terminal.expectPrompt();

@@ -101,12 +101,12 @@ export class Terminal implements Disposable {
     return this.#program.output;
   }
 
-  press(keys: string): void {
-    this.#program.write(keys);
+  press(key: string): Promise<void> {
+    return this.#program.press(key);
   }
 
   enter(line: string): void {
-    this.press(`${line}\n`);
+    this.#program.write(`${line}\n`);
   }
 
   /** Waits for output that follows the previous match. */

@@ -83,7 +83,7 @@ function interrupting(shell: string, work: string, key = CTRL_C, redirection = '
   return async (terminal, under) => {
     await startScript(terminal, shell, `${under} sh -c '${work}' ${redirection}`);
     await terminal.shows(/working \d/);
-    terminal.press(key);
+    await terminal.press(key);
     return resultOf(terminal);
   };
 }
@@ -122,7 +122,7 @@ export function transparencyOfHelperShell(shells: Shells): void {
         terminal.enter(`PS1="<$((1 + 1))>"; echo "begin $((1 + 1))"; ${under} sh step`);
         await terminal.shows(/begin 2/);
         const [start] = await terminal.shows(/.*working\s/s);
-        terminal.press(key);
+        await terminal.press(key);
         const [end] = await terminal.shows(/.*(?=<2>)/s);
         return `${start}${end}`.replaceAll(/\s+/g, ' ').trim();
       },
@@ -150,7 +150,7 @@ export function transparencyOfHelperShell(shells: Shells): void {
       expect(lines.join()).toContain('sleep 1000');
       expect(lines.join()).not.toContain('hunter2');
       const environment = environmentOf(id);
-      terminal.press(CTRL_C);
+      await terminal.press(CTRL_C);
       expect(environment.filter((one) => one.startsWith('LEASEHOLD_VARIABLE'))).toEqual([]);
       return VARIABLES.filter((variable) => environment.includes(variable));
     },
@@ -182,7 +182,7 @@ export function transparency(): void {
   compare('Ctrl-C ends a loop at the prompt', 'stage', async (terminal, under) => {
     terminal.enter(`for at in stage prod; do echo $at >>result; ${under} sh -c '${WORK}'; done`);
     await terminal.shows(/working \d/);
-    terminal.press(CTRL_C);
+    await terminal.press(CTRL_C);
     return resultOf(terminal);
   });
 
@@ -191,7 +191,7 @@ export function transparency(): void {
     await terminal.write('Makefile', `result:\n\t@${recipe}`);
     terminal.enter('make');
     await terminal.shows(/working \d/);
-    terminal.press(CTRL_C);
+    await terminal.press(CTRL_C);
     return resultOf(terminal);
   });
 
@@ -211,7 +211,7 @@ export function transparency(): void {
     async (terminal, under) => {
       await startScript(terminal, 'dash', `${under} env PS1='inner> ' bash --norc -i`);
       await terminal.shows(/inner> /);
-      terminal.press(CTRL_C);
+      await terminal.press(CTRL_C);
       await terminal.shows(/inner> /);
       terminal.enter('exit 3');
       return resultOf(terminal);
@@ -226,7 +226,7 @@ export function transparency(): void {
       using terminal = await open();
       await startScript(terminal, 'bash', `leasehold ${words.replace('awaited', lock)}`);
       await eventually('a waiter', () => fixture().waiters(lock));
-      terminal.press(CTRL_C);
+      await terminal.press(CTRL_C);
       expect(await resultOf(terminal)).toBe('');
       expect(await fixture().waiters(lock)).toBe(0);
     },
@@ -319,7 +319,7 @@ export function transparency(): void {
         `stty sane; { ${late}; ${under} ${work}; } | { TERM=xterm less; touch quit; }; ${modes}`,
       );
       await terminal.shows(/1001/);
-      terminal.press('q');
+      await terminal.press('q');
       await eventually('the exit of less', () => terminal.hasFile('quit'));
       await terminal.openGate();
       await eventually('the modes', () => terminal.read('result'));

@@ -32,7 +32,7 @@ needs(TERMINAL).describe('leasehold exec in a terminal', () => {
     await program.printed(/up/);
     const next = start('ctrl-c', 'echo next');
     await next.printed(/^leasehold: lock ctrl-c is taken: waiting for it/);
-    program.write('\u0003');
+    await program.press('\u0003');
     expect(await program.finished).toMatchObject({ code: 5 });
     expect(program.output.match(/interrupted/g)).toHaveLength(1);
     await next.printed(/next/);
@@ -158,7 +158,7 @@ needs(TERMINAL).describe('in a terminal, leasehold', () => {
       'trap "echo interrupted" INT; echo up; while ! read -r line; do :; done; echo "$line"; exit 5';
     const program = Program.startInTerminal(['run', '--', 'sh', '-c', script], {});
     await program.printed(/up/);
-    program.write('\x03');
+    await program.press('\x03');
     await program.printed(/interrupted/);
     program.write('typed\n');
     const { code, output } = await program.finished;
