@@ -1,6 +1,6 @@
 /** Inspects other processes: through `/proc` where it exists, because small images have no `ps`, and else with `ps`. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 
 const HAS_PROC = existsSync('/proc/self/stat');
 
@@ -10,7 +10,7 @@ interface ProcessRow {
   readonly state: string;
 }
 
-/** Returns the state of a process, such as `S`, `T` or `Z`. The result is empty if the process does not exist. */
+/** Returns the state of the main thread, such as `S`, `T` or `Z`. The result is empty if the process does not exist. */
 export function stateOf(pid: number): string {
   if (!HAS_PROC) return listWithPs().find((row) => row.pid === pid)?.state ?? '';
   try {
@@ -18,6 +18,15 @@ export function stateOf(pid: number): string {
     return stat.charAt(stat.lastIndexOf(')') + 2);
   } catch {
     return '';
+  }
+}
+
+/** Whether the process has threads besides its main thread. Without `/proc`, the result is false. */
+export function hasOtherThreads(pid: number): boolean {
+  try {
+    return readdirSync(`/proc/${String(pid)}/task`).length > 1;
+  } catch {
+    return false;
   }
 }
 

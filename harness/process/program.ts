@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { childIdsOf, stateOf } from './process-table.ts';
+import { childIdsOf, hasOtherThreads, stateOf } from './process-table.ts';
 import { POLL_TIMEOUT_MS } from '../util/durations.ts';
 
 /** The CLI's TypeScript entry point, which Node.js can run directly. */
@@ -158,14 +158,17 @@ export class Program {
   }
 }
 
-/** Whether the process is running. A zombie does not count. */
+/**
+ * Whether the process is running. A zombie counts only until its last thread has exited: until then its files stay
+ * open, and its parent does not learn of the exit.
+ */
 export function isAlive(pid: number): boolean {
-  return /^[^ZX]/.test(stateOf(pid));
+  return /^[^ZX]/.test(stateOf(pid)) || hasOtherThreads(pid);
 }
 
 /** Returns a shell command that prints `alive` if the process is running. It needs Linux. */
 export function printIfAliveCommand(pid: number): string {
-  return `grep -qs '^State:.[^ZX]' /proc/${String(pid)}/status && echo alive`;
+  return `grep -Eqs '^(State:.[^ZX]|Threads:.([2-9]|[0-9]{2}))' /proc/${String(pid)}/status && echo alive`;
 }
 
 /** Returns the running child processes of `pid`. */
