@@ -106,5 +106,5 @@ export function forwardSignals(child: () => ChildProcess | undefined): AbortSign
  */
 function isFromTerminal(signal: NodeJS.Signals): boolean {
   const isSent = signal !== 'SIGUSR1' && signal !== 'SIGUSR2';
-  return isSent && isatty(0) && isForeground();
+  return isSent && isatty(0) && isForeground() !== false;
 }

@@ -21,17 +21,19 @@ export const SHELL_FDS = unusedFds(3);
  */
 export function inputOfCommand(): CommandLine['input'] {
   if (!isatty(0)) return 'inherit';
-  if (!isForeground()) return 'none';
+  const hasTerminal = isForeground();
+  if (hasTerminal === false) return 'none';
   const hasShell = existsSync(SHELL) && SHELL_FDS.every((fd) => fd <= 9);
-  return isatty(1) && hasShell ? 'terminal' : 'inherit';
+  // In doubt, leave the terminal alone: the user's shell exits if a background job takes it.
+  return hasTerminal && isatty(1) && hasShell ? 'terminal' : 'inherit';
 }
 
-/** Whether this process is in the foreground of its terminal. `true` if unknown. */
-export function isForeground(): boolean {
+/** Whether this process is in the foreground of its terminal, or undefined if that is unknown. */
+export function isForeground(): boolean | undefined {
   const { self } = selfAndParent();
   if (self) return !isInBackground(self);
-  const [group, foregroundGroup] = psColumns(process.pid, 'pgid', 'tpgid').match(/-?\d+/g) ?? [];
-  return group === foregroundGroup;
+  const [group, foregroundGroup] = psColumns(process.pid, ['pgid', 'tpgid']).match(/-?\d+/g) ?? [];
+  return group === undefined ? undefined : group === foregroundGroup;
 }
 
 function isInBackground(one: LiveProcess | undefined): boolean {

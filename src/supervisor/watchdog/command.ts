@@ -22,6 +22,9 @@ const INTERRUPTS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'S
 /** A login shell has a leading dash. */
 const SHELLS = /^-?(?:(?:a|ba|c|da|fi|k|mk|tc|z)?sh|busybox)$/;
 
+/** The watchdog checks no deadline while it waits for `ps`. */
+const PS_TIMEOUT_MS = 1_000;
+
 const KILLED: FromWatchdog = {
   type: 'ended',
   code: null,
@@ -239,6 +242,6 @@ export class Command {
  * program trusted to.
  */
 function mayStopChildren(id: number): boolean {
-  const program = programOf(id) || basename(psColumns(id, 'comm'));
+  const program = programOf(id) || basename(psColumns(id, ['comm'], PS_TIMEOUT_MS));
   return program !== '' && !SHELLS.test(program);
 }

@@ -348,16 +348,32 @@ export function transparency(): void {
 export function transparencyWithoutProcfs(): void {
   const { compare } = useCases({ user: 'bash --norc -i', system: 'bash', hidesProcfs: true });
 
-  compare(
-    'a background job leaves the terminal to the shell',
-    'finished',
+  const inBackground: Play = async (terminal, under) => {
+    terminal.enter(`${under} bash -c 'tool 0; echo finished >&3' 3>result &`);
+    await terminal.shows(/tool \d+ started/);
+    await terminal.expectPrompt();
+    await terminal.openGate();
+    return resultOf(terminal);
+  };
+  const withFailingPs =
+    (play: Play): Play =>
     async (terminal, under) => {
-      terminal.enter(`${under} bash -c 'tool 0; echo finished >&3' 3>result &`);
-      await terminal.shows(/tool \d+ started/);
-      await terminal.expectPrompt();
-      await terminal.openGate();
+      await terminal.write('ps', '#!/bin/sh\nexit 1');
+      return play(terminal, under);
+    };
+
+  compare('a background job leaves the terminal to the shell', 'finished', inBackground);
+  compare('so it does if ps fails', 'finished', withFailingPs(inBackground));
+
+  compare(
+    'a foreground job can read its input if ps fails',
+    'words',
+    withFailingPs(async (terminal, under) => {
+      terminal.enter(`${under} sh -c 'echo "working $$"; read -r line; echo "$line" >result'`);
+      await terminal.shows(/working \d/);
+      terminal.enter('words');
       return resultOf(terminal);
-    },
+    }),
   );
 
   compare(
