@@ -107,7 +107,11 @@ needs(REDIS).describe('the recipe leader-queue', () => {
       await setHolder('somebody');
       await a.printed(/^drains$/);
       const takenAsLeader = a.count(/^takes order/);
+      // Otherwise either replica could win the next term.
+      a.signal('SIGSTOP');
       await setHolder('');
+      await b.printed(/^consumes$/);
+      a.signal('SIGCONT');
       expect(await site.consumers()).toContain('b');
       await a.printed(/^has stopped$/);
       await waiting.held.release();
