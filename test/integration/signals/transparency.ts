@@ -355,20 +355,29 @@ export function transparencyWithoutProcfs(): void {
     await terminal.openGate();
     return resultOf(terminal);
   };
-  const withFailingPs =
-    (play: Play): Play =>
+  const withPs =
+    (script: string, play: Play): Play =>
     async (terminal, under) => {
-      await terminal.write('ps', '#!/bin/sh\nexit 1');
+      await terminal.write('ps', `#!/bin/sh\n${script}`);
       return play(terminal, under);
     };
 
   compare('a background job leaves the terminal to the shell', 'finished', inBackground);
-  compare('so it does if ps fails', 'finished', withFailingPs(inBackground));
+  compare(
+    'a background job leaves the terminal if ps fails',
+    'finished',
+    withPs('exit 1', inBackground),
+  );
+  compare(
+    'a background job starts if ps is stopped',
+    'finished',
+    withPs('kill -STOP $$', inBackground),
+  );
 
   compare(
     'a foreground job can read its input if ps fails',
     'words',
-    withFailingPs(async (terminal, under) => {
+    withPs('exit 1', async (terminal, under) => {
       terminal.enter(`${under} sh -c 'echo "working $$"; read -r line; echo "$line" >result'`);
       await terminal.shows(/working \d/);
       terminal.enter('words');
