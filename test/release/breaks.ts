@@ -186,6 +186,7 @@ export const BREAKS: readonly Break[] = [
   { step: "A lost lock ends the command's daemons." },
   { step: '`run` ends the children of a dead application.' },
   { step: 'Commands die of SIGINT.' },
+  { step: 'Without `/proc`, a prompt on `/dev/tty` needs `ps`.' },
 
   // The chart
   {
