@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   failurePolicy: Ignore
@@ -82,7 +82,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-label-values'
@@ -103,7 +103,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-label-values'
@@ -124,7 +124,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-label-values'
@@ -145,7 +145,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-label-values'

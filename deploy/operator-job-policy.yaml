@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   failurePolicy: Fail
@@ -94,7 +94,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-operator-jobs'

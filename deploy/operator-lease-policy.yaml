@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   # The heartbeats of nodes pass through this policy, and must not depend on it. An error therefore admits a write, so
@@ -79,7 +79,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-operator-leases'

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   failurePolicy: Ignore
@@ -30,7 +30,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   failurePolicy: Fail
@@ -165,7 +165,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   failurePolicy: Fail
@@ -213,7 +213,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-pod-lock-name'
@@ -227,7 +227,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-pod-lock-request'
@@ -241,7 +241,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.12.0'
+    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
 spec:
   policyName: 'leasehold-pod-lock-label'
