@@ -3,12 +3,17 @@ import { pause, type Clock } from '../util/clock.ts';
 import { asError, LeaseholdError } from '../util/errors.ts';
 import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { MARGIN } from '../protocol/validity.ts';
+import { GRACE_MS } from '../callbacks/stop-monitor.ts';
 import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/hold/held.ts';
+import type { Outcome, WorkEnd } from './outcome.ts';
 import type { Owner } from './processes.ts';
 
 /** How long a client program keeps its place in the queue after its HTTP connection breaks. */
 const RECONNECT_GRACE_MS = 5_000;
+
+/** A client counts its guarantee from before its request, so it may stop its work this much earlier than the sidecar expects. */
+const EARLY_STOP_MS = 250;
 
 const UNDELIVERED = new LeaseholdError(
   'ABORTED',
@@ -63,8 +68,10 @@ export interface Guarantee {
 export class Claim {
   readonly lock: string;
   readonly mode: string;
-  /** The only process that relies on this claim. Undefined if that is not known; the claim can then only expire. */
-  owner: Owner | undefined;
+  #owner: Owner | undefined;
+  #isAbandoned = false;
+  /** Whether the release is due after a delay that began when the work ended. */
+  #hasWorkEnded = false;
   readonly #clock: Clock;
   readonly #ttlMs: number;
   /** Aborts when the client program no longer waits for or holds the lock. */
@@ -106,7 +113,9 @@ export class Claim {
     { lock, mode, lockDelayMs = 0, ttlMs: ownTtlMs, acquire }: ClaimSpec,
     { clock, ttlMs, crashDelayMs }: Timing,
     closing: AbortSignal,
+    owner: Owner | undefined,
   ) {
+    this.#owner = owner;
     this.lock = lock;
     this.mode = mode;
     this.#lockDelayMs = lockDelayMs;
@@ -133,6 +142,16 @@ export class Claim {
   /** Aborts when the sidecar releases the lock or leaves the lock's queue. */
   get released(): AbortSignal {
     return this.#released.signal;
+  }
+
+  /** The only process that relies on this claim. Undefined if that is not known; the claim can then only expire. */
+  get owner(): Owner | undefined {
+    return this.#owner;
+  }
+
+  /** Whether the term is kept without renewals, because its callback has returned and may have left work running. */
+  get isAbandoned(): boolean {
+    return this.#isAbandoned;
   }
 
   /** Whether any response has confirmed to the client program that it holds the lock. */
@@ -222,38 +241,66 @@ export class Claim {
    * for the time that HTTP responses have guaranteed.
    */
   close(): void {
+    if (this.#isAbandoned) this.#end(reasonOf(this.over), this.#crashDelayMs);
     if (this.over.aborted) return;
     if (this.#held) this.#expireAt(this.#promisedUntil);
     else this.#end(reasonOf(this.#closing));
   }
 
+  /** Called when the end of the owner's process no longer proves that the work has stopped, or cannot be seen. */
+  disown(): void {
+    this.#owner = undefined;
+    if (this.#isAbandoned) this.#end(reasonOf(this.over), this.#holdMs);
+  }
+
   /** Called when the owner's process has ended. */
   onOwnerEnded(): void {
     const message = `the process that acquired ${this.lock} has ended, or has closed its connection to the sidecar`;
-    this.onCrashed(new LeaseholdError('LOST', message));
+    const reason = new LeaseholdError('LOST', message);
+    void this.finish(reason, { outcome: 'crashed', failure: reason });
   }
 
   /**
-   * Called when the work has died. Its requests may still run, so the release waits for the crash delay and the
-   * lock-delay.
+   * Releases the lock or leaves the queue, because the work has ended. Resolves after an immediate release, and at once
+   * if the release is delayed.
    *
    * @param reason - the error for later requests with this id
    */
-  onCrashed(reason: Error): void {
-    this.#workStoppedBy = 0;
-    this.#end(reason, this.#crashDelayMs + this.#lockDelayMs);
-  }
-
-  /**
-   * Releases the lock or leaves the queue immediately. Called when the client program reports that its work has
-   * stopped.
-   *
-   * @param reason - the error for later requests with this id
-   * @param failure - see {@link Grant.release}
-   */
-  async release(reason: Error, failure: Error | undefined): Promise<void> {
+  async finish(reason: Error, { outcome, failure }: WorkEnd): Promise<void> {
+    if (outcome === 'abandoned' && (this.#isAbandoned || this.#canKeepTerm)) {
+      this.#abort(reason);
+      this.#clearExpiry();
+      this.#isAbandoned = true;
+      return;
+    }
+    // A repeated request must not restart the delay.
+    if (this.#hasWorkEnded && outcome !== 'done') return;
+    const delayMs = this.wasPromised ? this.#delayAfter(outcome) : 0;
+    this.#hasWorkEnded = true;
     this.#abort(reason);
-    await this.#release(this.wasPromised ? failure : UNDELIVERED);
+    if (delayMs === 0) await this.#release(this.wasPromised ? failure : UNDELIVERED);
+    else this.#cancelEnd = this.#clock.schedule(delayMs, () => void this.#release(failure));
+  }
+
+  /** Returns for how long requests of the work may still run. */
+  #delayAfter(outcome: Outcome): number {
+    // The library adds the delay to a run that it has aborted.
+    if (outcome === 'done' || (this.#held?.run && this.#held.signal.aborted)) return 0;
+    if (outcome === 'crashed') return this.#crashDelayMs + this.#lockDelayMs;
+    // A client cannot tell a leader's own error from one that a shutdown has caused.
+    const isOwnError = outcome === 'failed' && this.mode !== 'lead' && !this.#wasToldToStop;
+    return isOwnError ? 0 : this.#crashDelayMs;
+  }
+
+  get #wasToldToStop(): boolean {
+    const hasRunOut = this.#clock.now() >= this.#promisedUntil - EARLY_STOP_MS;
+    return hasRunOut || this.over.aborted || this.#closing.aborted;
+  }
+
+  /** Whether the sidecar holds a term, and will see the end of the leader's process. */
+  get #canKeepTerm(): boolean {
+    const isHeld = this.wasPromised && !this.over.aborted && !this.#closing.aborted;
+    return this.mode === 'lead' && isHeld && this.#owner !== undefined;
   }
 
   /**
@@ -261,7 +308,7 @@ export class Claim {
    * the lock only after the guaranteed time plus a safety margin.
    */
   #end(reason: Error, extraDelayMs = 0): void {
-    if (this.over.aborted) return;
+    if (this.over.aborted && !this.#isAbandoned) return;
     this.#abort(reason);
     if (!this.wasPromised) {
       void this.#release(UNDELIVERED);
@@ -274,6 +321,7 @@ export class Claim {
 
   #abort(reason: Error): void {
     this.#cancelEnd();
+    this.#isAbandoned = false;
     this.#over.abort(reason);
     this.#granted.reject(reason);
   }
@@ -291,7 +339,12 @@ export class Claim {
       return;
     }
     this.#held = held;
-    held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
+    held.signal.addEventListener('abort', () => {
+      // After `atMost`, the lock stays taken for a grace period, unless the program releases it earlier.
+      if (held instanceof Hold && held.blocksOthers)
+        this.#workStoppedBy = this.#clock.now() + GRACE_MS;
+      this.#end(reasonOf(held.signal));
+    });
     this.#granted.resolve(undefined);
     // Start the `holdMs` timer only if an HTTP request is waiting. Otherwise the client program is disconnected, and
     // its deadline to reconnect still applies.

@@ -2,6 +2,7 @@ import { firstAbort, reasonOf } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../util/errors.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
 import { HttpError } from './http-error.ts';
+import type { WorkEnd } from './outcome.ts';
 import type { Owner } from './processes.ts';
 
 /** The maximum number of concurrent lock acquisitions in the sidecar. Both waiters and holders count. */
@@ -87,7 +88,7 @@ export class Claims {
     const claim = this.#claims.get(id) ?? this.#create(id, spec, owner);
     if (claim.lock !== spec.lock || claim.mode !== spec.mode) throw inUse(id, claim);
     // A second process may now rely on the claim, so the end of one process no longer proves that the work has stopped.
-    if (claim.owner !== owner) claim.owner = undefined;
+    if (claim.owner !== owner) claim.disown();
     await claim.granted(holdMs, disconnected);
     return claim;
   }
@@ -110,27 +111,23 @@ export class Claims {
   /**
    * Ends the acquisition with this id, if there is one: releases the lock, or leaves the queue.
    *
-   * @param failure - why the work did not finish
    * @returns why the lock was lost, if that happened before its release
    */
-  async release(id: string, lock: string, failure?: Error): Promise<LeaseholdError | undefined> {
-    const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
-    const end = this.#endReasonOf(id);
+  async release(id: string, lock: string, workEnd: WorkEnd): Promise<LeaseholdError | undefined> {
+    const claim = this.#claims.has(id) ? this.get(id, lock) : undefined;
+    const releasing = claim?.finish(RELEASED, workEnd);
+    if (claim?.isAbandoned) {
+      this.#log(
+        `the leader's callback of ${lock} has returned, and may have left work running: the term is kept until its process ends or campaigns again`,
+      );
+    }
+    const end = claim?.wasPromised ? endReasonOf(reasonOf(claim.over)) : this.#endReasonOf(id);
     // Reject this id for a while, because a delayed POST could otherwise acquire the lock.
     if (!this.#rejected.has(id) && !end) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
     return end && end.message !== RELEASED.message ? errorOf(end) : undefined;
-  }
-
-  /** Like {@link release}, for work that has crashed. Returns before the delayed release. */
-  async releaseAfterCrash(id: string, lock: string): Promise<LeaseholdError | undefined> {
-    if (!this.#claims.has(id)) return this.release(id, lock);
-    const claim = this.get(id, lock);
-    claim.onCrashed(RELEASED);
-    const reason = reasonOf(claim.over);
-    return reason !== RELEASED && isLeaseholdError(reason) ? reason : undefined;
   }
 
   /** Counts the acquisitions that client programs hold or wait for. */
@@ -143,12 +140,17 @@ export class Claims {
   /** Ends the waits and holds of a process that has ended. */
   endAllOf(owner: Owner): void {
     for (const claim of this.#claims.values()) {
-      if (claim.owner !== owner || claim.over.aborted) continue;
+      if (claim.owner !== owner || (claim.over.aborted && !claim.isAbandoned)) continue;
       this.#log(
         `a process has ended while it ${claim.wasPromised ? 'held' : 'waited for'} ${claim.lock}`,
       );
       claim.onOwnerEnded();
     }
+  }
+
+  /** Lets the holds of a process expire, because the sidecar can no longer see its end. */
+  disownAllOf(owner: Owner): void {
+    for (const claim of this.#claims.values()) if (claim.owner === owner) claim.disown();
   }
 
   /**
@@ -172,8 +174,8 @@ export class Claims {
       const message = `the sidecar already holds or awaits ${String(MAX_CLAIMS)} locks, which is its limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
-    const claim = new Claim(spec, this.#timing, closing);
-    claim.owner = owner;
+    if (spec.mode === 'lead') this.#endAbandonedTerm(spec.lock, owner);
+    const claim = new Claim(spec, this.#timing, closing, owner);
     this.#claims.set(id, claim);
     this.#rejected.delete(id);
     claim.released.addEventListener('abort', () => {
@@ -183,6 +185,14 @@ export class Claims {
       else if (reason !== RELEASED) this.#noteRejection(id);
     });
     return claim;
+  }
+
+  /** A process that campaigns again declares that the work of its earlier term has ended. */
+  #endAbandonedTerm(election: string, owner: Owner | undefined): void {
+    for (const claim of this.#claims.values()) {
+      if (claim.isAbandoned && claim.lock === election && claim.owner === owner)
+        void claim.finish(RELEASED, { outcome: 'interrupted', failure: RELEASED });
+    }
   }
 
   /** Returns why the acquisition with this id ended. Returns undefined if the id is unused or has been forgotten. */
@@ -197,11 +207,14 @@ export class Claims {
   }
 
   #remember(id: string, reason: Error, until: number): void {
-    const code = isLeaseholdError(reason) ? reason.code : 'LOST';
-    this.#finished.set(id, { code, message: reason.message, until });
+    this.#finished.set(id, endReasonOf(reason, until));
     if (this.#finished.size > MAX_FINISHED_IDS)
       this.#finished.delete(this.#oldest.next().value ?? id);
   }
+}
+
+function endReasonOf(reason: Error, until = Infinity): EndReason {
+  return { code: isLeaseholdError(reason) ? reason.code : 'LOST', message: reason.message, until };
 }
 
 function errorOf({ code, message }: Pick<EndReason, 'code' | 'message'>): LeaseholdError {

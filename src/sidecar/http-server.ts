@@ -58,6 +58,8 @@ export interface RequestContext {
   readonly gone: AbortSignal;
   /** The header `Leasehold-Process`. */
   readonly processId?: string | undefined;
+  /** The header `Leasehold-Outcome`. */
+  readonly outcome?: string | undefined;
   /** Undefined if the request has no TCP connection. */
   readonly dedicate?: Dedicate;
 }
@@ -150,7 +152,8 @@ export class HttpServer {
     });
     const processId = request.headers['leasehold-process']?.toString();
     const dedicate = this.#keepingOpen(request.socket, trackRequest(request.socket, response));
-    const context = { arrivedAt, gone: gone.signal, processId, dedicate };
+    const outcome = request.headers['leasehold-outcome']?.toString();
+    const context = { arrivedAt, gone: gone.signal, processId, outcome, dedicate };
     let endUse: (() => void) | undefined;
     let result: HttpResponse;
     try {

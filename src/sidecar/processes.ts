@@ -13,14 +13,19 @@ const MAX_ENDED_IDS = 1_000;
  */
 export type Owner = symbol;
 
+interface OwnedClaims {
+  endAllOf(owner: Owner): void;
+  disownAllOf(owner: Owner): void;
+}
+
 /** The client processes that keep a connection open, so that the sidecar sees them end. */
 export class Processes {
-  readonly #onEnded: (owner: Owner) => void;
+  readonly #claims: OwnedClaims;
   readonly #connected = new Map<string, Owner>();
   readonly #ended = new Set<string>();
 
-  constructor(onEnded: (owner: Owner) => void) {
-    this.#onEnded = onEnded;
+  constructor(claims: OwnedClaims) {
+    this.#claims = claims;
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` or `SERVER_LIMIT` */
@@ -35,11 +40,14 @@ export class Processes {
     const owner = Symbol(id);
     dedicate(port, (end) => {
       this.#connected.delete(id);
-      if (end !== 'fin') return;
+      if (end !== 'fin') {
+        this.#claims.disownAllOf(owner);
+        return;
+      }
       this.#ended.add(id);
       const [oldest = id] = this.#ended;
       if (this.#ended.size > MAX_ENDED_IDS) this.#ended.delete(oldest);
-      this.#onEnded(owner);
+      this.#claims.endAllOf(owner);
     });
     this.#connected.set(id, owner);
   }

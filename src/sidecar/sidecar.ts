@@ -11,6 +11,7 @@ import type { Handler, HttpResponse, RequestContext } from './http-server.ts';
 import { jobOf, Jobs, type RunRequest } from './jobs.ts';
 import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
+import { workEndOf, type OutcomeParams } from './outcome.ts';
 import { Processes } from './processes.ts';
 import type { ParsedRequest } from './request.ts';
 import { DEFAULT_TTL_SECONDS } from '../protocol/validity.ts';
@@ -33,12 +34,6 @@ interface ClaimParams extends LockAddress {
   readonly id: string;
 }
 
-/** Parameters of the HTTP operations `release` and `finishRun`. */
-interface FinishParams extends ClaimParams {
-  readonly outcome?: 'done' | 'failed' | 'crashed';
-  readonly error?: string;
-}
-
 /** Parameters of the HTTP operation `registerProcess`. */
 interface ProcessParams {
   readonly id: string;
@@ -53,7 +48,7 @@ export class Sidecar implements Handler {
   readonly #elections: Elections;
   readonly #jobs: Jobs;
   readonly #leaders: Leaders;
-  readonly #processes = new Processes((owner) => this.#claims.endAllOf(owner));
+  readonly #processes: Processes;
 
   /** @param electionTtl - in milliseconds */
   constructor(
@@ -63,6 +58,7 @@ export class Sidecar implements Handler {
   ) {
     this.#leasehold = leasehold;
     this.#claims = new Claims(leasehold, log);
+    this.#processes = new Processes(this.#claims);
     this.#locks = new Locks(leasehold);
     this.#elections = new Elections(leasehold, electionTtl);
     this.#jobs = new Jobs(leasehold, log);
@@ -108,7 +104,7 @@ export class Sidecar implements Handler {
       case 'release':
       case 'resign':
       case 'finishRun':
-        return this.#release(subjectOf(call), values as FinishParams);
+        return this.#release(subjectOf(call), values as ClaimParams & OutcomeParams, request);
       case 'requestRelease':
         return this.#requestRelease(address);
       case 'status':
@@ -165,7 +161,7 @@ export class Sidecar implements Handler {
   ): HttpResponse {
     const claim = this.#claims.get(params.id, subject);
     claim.renew(params.hold === undefined ? undefined : holdOf(params.hold));
-    if (params.hold !== undefined) claim.owner = undefined;
+    if (params.hold !== undefined) claim.disown();
     return this.#heldResponse(claim, params, request);
   }
 
@@ -182,13 +178,11 @@ export class Sidecar implements Handler {
 
   async #release(
     subject: string,
-    { id, name, outcome, error }: FinishParams,
+    params: ClaimParams & OutcomeParams,
+    request: RequestContext,
   ): Promise<HttpResponse> {
-    if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
-    const failure = outcome === 'failed' ? reportedFailure(error) : undefined;
-    const loss = await (outcome === 'crashed'
-      ? this.#claims.releaseAfterCrash(id, subject)
-      : this.#claims.release(id, subject, failure));
+    const { id, name } = params;
+    const loss = await this.#claims.release(id, subject, workEndOf(request.outcome, params));
     const headers = loss ? { 'leasehold-lost': loss.code } : {};
     return { status: 200, headers, json: { id, name }, text: '' };
   }
@@ -208,7 +202,7 @@ export class Sidecar implements Handler {
   ): HttpResponse {
     // A guarantee to another process must outlast the owner.
     const isOther = processId !== undefined && this.#processes.ownerOf(processId) !== claim.owner;
-    if (isOther) claim.owner = undefined;
+    if (isOther) claim.disown();
     // Compute `waited` before `heldFor`. The client adds both values to get the lock's expiry. With this order, a
     // process pause between the two steps makes that expiry earlier, which is safe.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
@@ -247,10 +241,4 @@ function holdOf(hold: Duration): number {
 /** Converts milliseconds to seconds. Rounds down, so that a response never guarantees a lock for too long. */
 function seconds(ms: number): number {
   return Math.floor(ms) / 1_000;
-}
-
-/** The log gets the whole text. A job stores it only if it has the form of an error's name. */
-function reportedFailure(text: string | undefined): Error {
-  if (text === undefined) return new Error('the program has reported a failure');
-  return Object.assign(new Error(text), { name: text });
 }

@@ -339,11 +339,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#work.lose(loss, this.#entry.takeoverAt);
   }
 
-  /** Ends the hold because of `atMost`. A running callback gets a grace period: `run()` releases when it has ended. */
+  /** Ends the hold because of `atMost`. Work that still runs gets a grace period, in which it can release the lock. */
   #expire(): void {
     if (this.#state !== 'held') return;
     this.#end('lost');
-    const graceMs = this.#work.isRunning ? GRACE_MS : 0;
+    const graceMs = this.#work.isRunning || this.#isDelegated ? GRACE_MS : 0;
     // Start the grace period before any listener runs, because a listener may release the lock or close the client.
     if (graceMs > 0)
       this.#cancelGrace = this.#entry.clock.schedule(graceMs, () => void this.#releaseEntry());

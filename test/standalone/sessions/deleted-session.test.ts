@@ -120,6 +120,7 @@ describe('a process whose session was deleted', () => {
       { lock: LOCK, mode: 'write', acquire: acquireIt },
       { clock: a.host, ttlMs: TTL, crashDelayMs: undefined },
       signal,
+      undefined,
     );
     await time.settled(claim.granted(60_000, signal));
     const waiting = acquire(b);

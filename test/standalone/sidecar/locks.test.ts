@@ -128,6 +128,7 @@ describe.each(['', '/servers/orders'])('a lock at the sidecar endpoint %s/locks'
     expect(await a.request(`PUT ${lock}/a`)).toMatchObject({ heldFor: 1 });
     await cluster.advance('1s');
     expect(await a.request(`PUT ${lock}/a`)).toMatchObject({ status: 410, code: 'EXPIRED' });
+    await a.request(`DELETE ${lock}/a`);
     expect(await b.request(`POST ${lock}?wait=2s`)).toMatchObject({ status: 200 });
   });
 

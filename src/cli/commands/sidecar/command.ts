@@ -134,7 +134,11 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
   const warn = warningPrinter();
   const onEvent = (event: LeaseholdEvent): void => {
     metrics?.observe(event);
-    if (!flags.verbose) warn(event);
+    if (flags.verbose) return;
+    // A deadlock between programs shows nowhere else.
+    if (event.type === 'long-wait' && event.reservedBy === undefined)
+      printMessage(`still waiting for lock ${event.lock}: ${event.why}`);
+    else warn(event);
   };
   const opening = connectSidecar((options) =>
     open(

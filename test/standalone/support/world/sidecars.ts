@@ -63,4 +63,9 @@ export class SidecarPod {
   request(request: string, processId?: string): Promise<SidecarResponse> {
     return this.#cluster.settled(this.send(request, undefined, { processId }));
   }
+
+  /** Like {@link request}, for a `DELETE` with the header `Leasehold-Outcome`. */
+  finish(path: string, outcome: string): Promise<SidecarResponse> {
+    return this.#cluster.settled(this.send(`DELETE ${path}`, undefined, { outcome }));
+  }
 }

@@ -1,6 +1,7 @@
 import type { Rules } from '../mutant.ts';
 
 const CONNECTION = { test: 'test/standalone/sidecar/connection.test.ts' };
+const OUTCOMES = { test: 'test/standalone/sidecar/outcomes.test.ts' };
 const PROCESSES = { test: 'test/standalone/sidecar/processes.test.ts' };
 
 export const sidecar: Rules = {
@@ -16,8 +17,8 @@ export const sidecar: Rules = {
     rule: 'A reset, further data or a close by the sidecar proves nothing',
     without: 'A reset releases the locks of a live process.',
     file: 'src/sidecar/processes.ts',
-    find: "if (end !== 'fin') return;",
-    replace: '',
+    find: "end !== 'fin'",
+    replace: 'false',
     shownBy: PROCESSES,
   },
   'sidecar-counts-its-own-close': {
@@ -40,8 +41,8 @@ export const sidecar: Rules = {
     rule: "only on request, or when the process has ended / ends that process's waits",
     without: 'The end of one process releases the locks of another.',
     file: 'src/sidecar/claims.ts',
-    find: 'claim.owner !== owner || claim.over.aborted',
-    replace: 'claim.over.aborted',
+    find: 'claim.owner !== owner || ',
+    replace: '',
     shownBy: PROCESSES,
   },
   'sidecar-skips-the-lock-delay': {
@@ -60,6 +61,30 @@ export const sidecar: Rules = {
     replace: 'this.#lockDelayMs',
     shownBy: PROCESSES,
   },
+  'sidecar-releases-interrupted-work-at-once': {
+    rule: 'An interrupted hold passes on after the crash delay',
+    without: 'A request that a shutdown has aborted takes effect under the next holder.',
+    file: 'src/sidecar/claim.ts',
+    find: 'isOwnError ? 0 : this.#crashDelayMs',
+    replace: '0',
+    shownBy: OUTCOMES,
+  },
+  'sidecar-resigns-an-abandoned-term': {
+    rule: 'An abandoned term is kept until its process ends or campaigns again',
+    without: 'Work that a callback has left running continues beside the next leader.',
+    file: 'src/sidecar/claim.ts',
+    find: '(this.#isAbandoned || this.#canKeepTerm)',
+    replace: 'false',
+    shownBy: OUTCOMES,
+  },
+  'sidecar-has-no-grace-period': {
+    rule: 'After `atMost`, a lock stays taken until its release, for up to 5 s',
+    without: 'The next holder starts as the work is told to stop.',
+    file: 'src/primitives/hold/held.ts',
+    find: ' || this.#isDelegated ? GRACE_MS',
+    replace: ' ? GRACE_MS',
+    shownBy: OUTCOMES,
+  },
   'sidecar-ignores-hold': {
     rule: 'a request sets `hold`',
     without: 'A lock is released while a subprocess works.',
@@ -72,7 +97,7 @@ export const sidecar: Rules = {
     rule: 'a repeated `POST` names no process',
     without: 'A lock is released while a second process relies on it.',
     file: 'src/sidecar/claims.ts',
-    find: 'if (claim.owner !== owner) claim.owner = undefined;',
+    find: 'if (claim.owner !== owner) claim.disown();',
     replace: '',
     shownBy: PROCESSES,
   },
@@ -80,7 +105,7 @@ export const sidecar: Rules = {
     rule: 'a request names another process',
     without: 'A lock is released while another process renews it.',
     file: 'src/sidecar/sidecar.ts',
-    find: 'if (isOther) claim.owner = undefined;',
+    find: 'if (isOther) claim.disown();',
     replace: '',
     shownBy: PROCESSES,
   },
