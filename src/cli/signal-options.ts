@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { milliseconds } from '../util/duration.ts';
-import { isUnderNohup } from '../supervisor/nohup.ts';
+import { ignoresHangup } from '../supervisor/hangup.ts';
 import type { SignalPolicy } from '../supervisor/watchdog/watchdog-messages.ts';
 
 /** The flags of `exec` and `elect` that control how their command is cancelled. */
@@ -30,5 +30,5 @@ export function addSignalOptions(command: Command): Command {
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
 export function signalPolicyOf({ forwardTo, cleanupTimeout }: SignalFlags): SignalPolicy {
   const cleanupTimeoutMs = milliseconds(cleanupTimeout, '--cleanup-timeout');
-  return { forwardTo, cleanupTimeoutMs, ignoresHangup: isUnderNohup() };
+  return { forwardTo, cleanupTimeoutMs, ignoresHangup: ignoresHangup() };
 }

@@ -69,7 +69,9 @@ export async function checkPermissions(
   );
   const missing = unlisted.filter((_, index) => !allowed[index]);
   if (missing.length === 0) return unlisted.length === 0;
-  const advice = roleAdvice(await userName(transport)) + (isLibrary ? ELECTION_ADVICE : '');
+  const alternative = transport.denialAdvice ? `; or, ${transport.denialAdvice}` : '';
+  const advice =
+    roleAdvice(await userName(transport)) + alternative + (isLibrary ? ELECTION_ADVICE : '');
   throw new LeaseholdError(
     'FORBIDDEN',
     `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; ${advice}`,

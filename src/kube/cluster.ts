@@ -121,15 +121,14 @@ async function accessOf(
   if (inCluster || policy.kubeconfig === 'ignore' || !hasKubeconfig()) {
     return fromPod(pod, required(pod.namespace), choice);
   }
-  const { checkKubeconfigAgrees, kubectlTarget } = await import('./config/pod-kubeconfig.ts');
-  if (policy.kubeconfig !== 'follow') {
-    checkKubeconfigAgrees(pod, choice.namespace);
-    return fromPod(pod, required(pod.namespace), choice);
-  }
-  const target = kubectlTarget(pod);
-  const namespace = required(target.namespace);
-  if (!target.usesKubeconfig) return fromPod(pod, namespace, choice);
-  return Object.assign(await fromKubeconfig(choice, clock), { namespace });
+  const { PodKubeconfig } = await import('./config/pod-kubeconfig.ts');
+  const found = new PodKubeconfig(pod);
+  const follows = policy.kubeconfig === 'follow';
+  if (!follows) found.checkAgrees(choice.namespace);
+  const namespace = required(follows ? found.kubectlNamespace : pod.namespace);
+  if (follows && found.isUsedByKubectl)
+    return Object.assign(await fromKubeconfig(choice, clock), { namespace });
+  return Object.assign(await fromPod(pod, namespace, choice), { denialAdvice: found.denialAdvice });
 }
 
 /** The user of a container may have no home directory. */

@@ -32,6 +32,8 @@ export interface Refused {
    * started.
    */
   readonly mayPass?: true;
+  /** Set on a 403 if there is another remedy than to grant the permission. */
+  readonly advice?: string;
 }
 
 /** There was no response, or a response (such as 5xx) that does not show whether the request took effect. */

@@ -146,7 +146,8 @@ function rejectionError(refused: Refused, action: string, permission?: string): 
     );
   }
   if (cause.kind === 'authorization') {
-    const remedy = permission ? `bind a Role with ${permission}` : (cause.remedy ?? UNKNOWN_DENIAL);
+    const grant = permission ? `bind a Role with ${permission}` : (cause.remedy ?? UNKNOWN_DENIAL);
+    const remedy = refused.advice ? `${grant}; or, ${refused.advice}` : grant;
     return new LeaseholdError(
       'FORBIDDEN',
       refused.mayPass

@@ -7,7 +7,7 @@ import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { FORWARDED_SIGNALS } from '../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 import { INHERITED_FDS } from './descriptors.ts';
-import { isUnderNohup, withNohup } from './nohup.ts';
+import { ignoresHangup, withHangupIgnored } from './hangup.ts';
 import { stdioWith } from './stdio.ts';
 import { isForeground } from './terminal.ts';
 
@@ -20,16 +20,18 @@ export function superviseCommand(
   words: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const [command = '', ...args] = isUnderNohup() ? withNohup(words) : words;
   // Install the signal handlers before the command starts. Otherwise a signal could kill the supervisor and leave the
   // command running.
   let child: ChildProcess | undefined;
   const shutdown = forwardSignals(() => child);
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
-    const env = { ...environment, ...variables };
+    const plain = { words, environment: { ...environment, ...variables } };
+    const invocation = ignoresHangup() ? withHangupIgnored(plain) : plain;
+    const [command = '', ...args] = invocation.words;
+    const env = invocation.environment;
     return (child = spawn(command, args, { stdio: stdioWith(INHERITED_FDS), env }));
   };
-  return supervise(command, start, shutdown);
+  return supervise(words[0] ?? '', start, shutdown);
 }
 
 /**

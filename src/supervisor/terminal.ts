@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { unusedFds } from './descriptors.ts';
-import { liveProcess, selfAndParent, type LiveProcess } from './procfs.ts';
+import { ignoresSignal, liveProcess, selfAndParent, type LiveProcess } from './procfs.ts';
 import { psColumns } from './ps.ts';
 import type { CommandLine } from './watchdog/watchdog-messages.ts';
 
@@ -50,20 +50,25 @@ export async function untilForeground(id: number): Promise<void> {
 }
 
 /**
- * Whether a job control shell can resume this process after SIGSTOP. That is not the case if this process is the leader
- * of its Unix session.
+ * Whether SIGTSTP may suspend this process. No shell could resume the leader of a Unix session. And without leasehold,
+ * the command of a script that ignores the signal would ignore it too.
  */
-export function canBeResumed(): boolean {
+export function maySuspend(): boolean {
   const { self } = selfAndParent();
-  return self === undefined || self.session !== self.id;
+  if (self && self.session === self.id) return false;
+  const group = liveProcess(process.pid)?.group;
+  if (group === undefined) return true;
+  const callers = [group, process.ppid].filter((id) => liveProcess(id)?.group === group);
+  return !callers.some((id) => ignoresSignal(id, 'SIGTSTP'));
 }
 
 /**
- * Whether this process is a job of an interactive shell, with its own process group. Only such a shell notices when the
- * process is suspended. A parent script would not notice, and would wait forever.
+ * Stops this process together with the calling script, as the terminal would. Returns when they continue, or at once if
+ * no shell could resume them: the kernel then discards these signals, unlike SIGSTOP.
  */
-export function isJob(): boolean {
-  const { self, parent } = selfAndParent();
-  if (!self || !parent) return canBeResumed();
-  return parent.group !== self.group && parent.session === self.session;
+export function suspendOwnGroup(signal: 'SIGTSTP' | number): void {
+  const listeners = process.listeners('SIGTSTP');
+  process.removeAllListeners('SIGTSTP');
+  process.kill(0, signal);
+  for (const listener of listeners) process.on('SIGTSTP', listener);
 }

@@ -34,6 +34,8 @@ export const BREAKS: readonly Break[] = [
   // The sidecar and its clients
 
   // Commands
+  { step: 'A fully redirected job ignores SIGHUP.' },
+  { step: "A Pod's kubeconfig without a current context needs a choice." },
 
   // The chart and the fences
 ];

@@ -98,33 +98,37 @@ export function readKubeconfig(
   return selectContext(config, source, context, overrides);
 }
 
-/** Where the current context of the default kubeconfig points. */
-export interface CurrentContext {
+/** Where a context of the default kubeconfig points. */
+export interface ContextTarget {
   readonly source: string;
   readonly context: string;
+  readonly isCurrent: boolean;
   readonly server: string | undefined;
   readonly hasProxy: boolean;
   readonly namespace: string | undefined;
 }
 
 /**
- * Reads the current context without its user, so that no credentials are needed. Undefined if there is none.
+ * Reads the current context, or all contexts if none is current. Leaves out their users, so that no credentials are needed.
  *
  * @throws LeaseholdError `CONFIGURATION`
  */
-export function readCurrentContext(): CurrentContext | undefined {
+export function readContextTargets(): ContextTarget[] {
   const { config, source } = readFiles(undefined, undefined);
-  const name = config.currentContext;
-  if (name === undefined) return undefined;
-  const context = contextOf(config, source, name);
-  const cluster = itemOf(config, 'clusters', text(context, 'cluster') ?? '');
-  return {
-    source,
-    context: name,
-    server: serverOf(cluster),
-    hasProxy: text(cluster, 'proxy-url') !== undefined,
-    namespace: text(context, 'namespace'),
-  };
+  const { currentContext } = config;
+  const names = currentContext === undefined ? [...config.contexts.keys()] : [currentContext];
+  return names.map((name) => {
+    const context = contextOf(config, source, name);
+    const cluster = itemOf(config, 'clusters', text(context, 'cluster') ?? '');
+    return {
+      source,
+      context: name,
+      isCurrent: name === currentContext,
+      server: serverOf(cluster),
+      hasProxy: text(cluster, 'proxy-url') !== undefined,
+      namespace: text(context, 'namespace'),
+    };
+  });
 }
 
 function readFiles(

@@ -22,9 +22,10 @@ import {
 import type { SignalHandling, SignalReceiver } from '../../cli-runtime/signal-receiver.ts';
 import { invalid } from '../../util/errors.ts';
 import { INHERITED_FDS, unusedFds } from '../descriptors.ts';
-import { withNohup } from '../nohup.ts';
+import { throughShell } from '../exact-environment.ts';
+import { withHangupIgnored } from '../hangup.ts';
 import { stdioWith } from '../stdio.ts';
-import { canBeResumed, inputOfCommand } from '../terminal.ts';
+import { inputOfCommand, maySuspend } from '../terminal.ts';
 
 /** The lock or the term that must be held while the command runs. */
 interface Protection {
@@ -129,20 +130,10 @@ export class CommandGuard implements SignalReceiver {
     protection: Protection,
     signals: SignalHandling,
   ): Promise<number | undefined> {
-    const [command = '', ...commandArguments] = this.#policy.ignoresHangup
-      ? withNohup(words)
-      : words;
+    const line = this.#commandLine(words, variables);
     this.#protection = protection;
     this.#sent = this.#deadline();
-    this.#start({
-      command,
-      arguments: commandArguments,
-      environment: { ...process.env, ...variables },
-      input: inputOfCommand(),
-      descriptors: INHERITED_FDS,
-      ...this.#origin,
-      ...this.#policy,
-    });
+    this.#start(line);
     signals.forwardTo(this);
     const stop = (): void => this.#stop(signals.isTerminating);
     protection.signal.addEventListener('abort', stop, { once: true });
@@ -158,7 +149,7 @@ export class CommandGuard implements SignalReceiver {
       protection.signal.removeEventListener('abort', stop);
       signals.forwardTo(undefined);
     }
-    const code = exitCodeOf(outcome, command, protection.signal);
+    const code = exitCodeOf(outcome, words[0] ?? '', protection.signal);
     if (hasCrashed(outcome)) await outlastRequests(this.#delayAfterCrashMs);
     return code;
   }
@@ -173,7 +164,7 @@ export class CommandGuard implements SignalReceiver {
   }
 
   suspend(): void {
-    if (!canBeResumed()) return;
+    if (!maySuspend()) return;
     // Use SIGSTOP, because the kernel ignores SIGTSTP in an orphaned process group.
     const stop = { type: 'signal', signal: 'SIGSTOP' } as const;
     if (this.#job?.helper === undefined) {
@@ -186,7 +177,29 @@ export class CommandGuard implements SignalReceiver {
   }
 
   resume(): void {
-    if (!this.#job?.resume()) this.#send({ type: 'signal', signal: 'SIGCONT' });
+    if (this.#job?.helper === undefined) this.#send({ type: 'signal', signal: 'SIGCONT' });
+    else this.#job.resume();
+  }
+
+  #commandLine(words: readonly string[], variables: Readonly<Record<string, string>>): CommandLine {
+    const input = inputOfCommand();
+    const plain = {
+      words,
+      environment: { ...process.env, ...variables, [this.#origin.mark]: '1' },
+    };
+    const inShell = this.#policy.ignoresHangup ? withHangupIgnored : throughShell;
+    const needsShell = this.#policy.ignoresHangup || input === 'terminal';
+    const invocation = needsShell ? inShell(plain) : plain;
+    const [command = '', ...commandArguments] = invocation.words;
+    return {
+      command,
+      arguments: commandArguments,
+      environment: invocation.environment,
+      input,
+      descriptors: INHERITED_FDS,
+      ...this.#origin,
+      ...this.#policy,
+    };
   }
 
   #start(line: CommandLine): void {

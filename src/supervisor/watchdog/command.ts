@@ -3,18 +3,14 @@ import { Socket } from 'node:net';
 import { basename } from 'node:path';
 import type { KeyboardSignal } from '../../cli-runtime/exit.ts';
 import { exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
-import { argumentsOf, ignoresSignal, programOf } from '../procfs.ts';
+import { isHelperShell } from '../helper-shell.ts';
+import { ignoresSignal, programOf } from '../procfs.ts';
 import { psColumns } from '../ps.ts';
 import { stdioWith } from '../stdio.ts';
 import { Cancellation } from './cancellation.ts';
 import { CommandProcesses, sendSignal } from './command-processes.ts';
 import { endLeftovers } from './leftovers.ts';
-import {
-  HELPER_NAME,
-  type CommandLine,
-  type FromWatchdog,
-  type Helper,
-} from './watchdog-messages.ts';
+import type { CommandLine, FromWatchdog, Helper } from './watchdog-messages.ts';
 
 /** After a forwarded SIGTERM, each of these signals ends the wait for the cleanup. */
 const INTERRUPTS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'];
@@ -112,7 +108,7 @@ export class Command {
     // A search must not delay an overdue SIGKILL.
     if (this.#deps.isLate()) return;
     for (const { id } of this.#processes?.list() ?? []) {
-      if (argumentsOf(id)[3] === HELPER_NAME) sendSignal(id, 'SIGKILL');
+      if (isHelperShell(id)) sendSignal(id, 'SIGKILL');
     }
   }
 
@@ -137,12 +133,12 @@ export class Command {
 
   /** A new Unix session also gives the command its own process group. */
   #startInOwnSession(): void {
-    const { command, arguments: words, environment, mark, input, descriptors } = this.#line;
+    const { command, arguments: words, environment, input, descriptors } = this.#line;
     const fail = ({ code = '', message }: NodeJS.ErrnoException): void =>
       this.#deps.send({ type: 'failed', code, message });
     try {
       const child = spawn(command, words, {
-        env: { ...environment, [mark]: '1' },
+        env: environment,
         stdio: stdioWith(descriptors, input === 'none' ? { 0: 'ignore' } : {}),
         detached: true,
       });

@@ -2,10 +2,17 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
+import { HELPER_NAME } from '../helper-shell.ts';
 import { stdioWith } from '../stdio.ts';
-import { SHELL, SHELL_FDS, isForeground, isJob, untilForeground } from '../terminal.ts';
-import { throughShell } from './exact-environment.ts';
-import { HELPER_NAME, type CommandLine } from './watchdog-messages.ts';
+import {
+  SHELL,
+  SHELL_FDS,
+  isForeground,
+  maySuspend,
+  suspendOwnGroup,
+  untilForeground,
+} from '../terminal.ts';
+import type { CommandLine } from './watchdog-messages.ts';
 
 const [REPORTS_FD = 0, CONTROL_FD = 0, ERRORS_FD = 0] = SHELL_FDS;
 const [REPORTS, CONTROL, ERRORS] = [String(REPORTS_FD), String(CONTROL_FD), String(ERRORS_FD)];
@@ -112,16 +119,13 @@ export class TerminalJob {
    * @throws Error if `spawn()` fails synchronously, as when there are too many arguments
    */
   constructor(line: CommandLine, reports: Socket) {
-    const { words, environment } = throughShell({
-      words: [line.command, ...line.arguments],
-      environment: { ...line.environment, [line.mark]: '1' },
-    });
+    const words = [line.command, ...line.arguments];
     this.#helper = spawn(
       SHELL,
       ['-c', HELPER_SCRIPT, HELPER_NAME, SENTINEL_SCRIPT, line.mark, ...words],
       {
         // With the mark, the helper would count as a process of the command.
-        env: { ...environment, [line.mark]: undefined },
+        env: { ...line.environment, [line.mark]: undefined },
         stdio: stdioWith(line.descriptors, {
           0: reports,
           2: 0,
@@ -150,27 +154,33 @@ export class TerminalJob {
     this.#input?.write('go\n');
   }
 
-  /** Makes the next stop of the command stop leasehold too, even if its parent has no job control. */
+  /** Makes the next stop of the command stop only leasehold, which has received SIGTSTP itself. */
   requestStop(): void {
     this.#isStopRequested = true;
   }
 
   onStopped(signal: number): void {
-    const needsTerminal = TERMINAL_ACCESS_SIGNALS.includes(signal);
+    this.#isStopped = true;
+    if (this.#isStopRequested) {
+      this.#isStopRequested = false;
+      process.kill(process.pid, 'SIGSTOP');
+      return;
+    }
+    // The user's shell takes the terminal back only when its job is stopped. An outer leasehold needs the reason.
+    if (!TERMINAL_ACCESS_SIGNALS.includes(signal)) {
+      if (maySuspend()) suspendOwnGroup('SIGTSTP');
+      this.resume();
+      return;
+    }
     // After `bg`, the `fg` of bash sends no SIGCONT. The command gets the terminal back when it first needs it.
-    this.#isStopped = this.#isStopRequested || (isJob() && !(needsTerminal && isForeground()));
-    this.#isStopRequested = false;
-    // The user's shell takes the terminal back only when this process is stopped. An outer leasehold needs the reason.
-    if (this.#isStopped) process.kill(process.pid, needsTerminal ? signal : 'SIGSTOP');
-    else this.#input?.write('fg\n');
+    if (isForeground()) this.resume();
+    else suspendOwnGroup(signal);
   }
 
-  /** @returns whether the job was stopped */
-  resume(): boolean {
-    if (!this.#isStopped) return false;
+  resume(): void {
+    if (!this.#isStopped) return;
     this.#isStopped = false;
     this.#input?.write(isForeground() ? 'fg\n' : 'bg\n');
-    return true;
   }
 
   /** Call this after the command has ended. Resolves when the helper shell no longer uses the terminal. */

@@ -1,9 +1,6 @@
 import type { KeyboardSignal } from '../../cli-runtime/exit.ts';
 import type { LiveProcess } from '../procfs.ts';
 
-/** The `$0` of the helper shell of a command in the terminal, by which the watchdog of an outer `leasehold exec` recognizes it. */
-export const HELPER_NAME = 'leasehold-terminal';
-
 /**
  * When the watchdog terminates the command unless the lock is renewed. Times are milliseconds of {@link machineNow}.
  */
@@ -42,7 +39,6 @@ export interface CommandOrigin {
 export interface CommandLine extends SignalPolicy, CommandOrigin {
   readonly command: string;
   readonly arguments: readonly string[];
-  /** The environment, without the mark. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /**
    * The command's stdin.

@@ -23,6 +23,7 @@ async function hold(server: ApiServer, lock: string): Promise<void> {
 
 interface Kubeconfig {
   readonly 'current-context': string;
+  readonly clusters: readonly [object];
   readonly users: readonly [{ readonly user: { readonly token: string } }];
   readonly contexts: readonly [{ readonly context: { namespace?: string | undefined } }];
 }
@@ -157,6 +158,38 @@ describe('in a Pod whose kubeconfig names another cluster', () => {
     mkdirSync(files.path('.kube'));
     files.write('.kube/config', (await startServer()).kubeconfig());
     expect(await connect()).toMatch(/^CONFIGURATION .*~\/\.kube\/config names/);
+  });
+});
+
+describe('in a Pod whose kubeconfig has no current context', () => {
+  /** As GitLab's agent writes it: one context for each cluster. */
+  function contextsOf(servers: Readonly<Record<string, ApiServer>>): string {
+    const all = Object.entries(servers).map(([name, server]) => ({ name, ...configOf(server) }));
+    return JSON.stringify({
+      clusters: all.map(({ name, clusters }) => ({ ...clusters[0], name })),
+      users: all.map(({ name, users }) => ({ ...users[0], name })),
+      contexts: all.map(({ name }) => ({ name, context: { cluster: name, user: name } })),
+    });
+  }
+
+  test('a context of another cluster makes clients choose', async () => {
+    const { home, remote, setKubeconfig, connect, run } = await createRunner();
+    setKubeconfig(contextsOf({ staging: home, production: remote }));
+    const { code, errors } = await run(...TRY, '--', 'true');
+    expect(code).toBe(78);
+    expect(errors).toMatch(
+      /context production names .*--in-cluster.*--context.* staging, production/,
+    );
+    expect(await run(...TRY, '--context', 'production', '--', 'true')).toMatchObject({ code: 75 });
+    expect(await connect()).toMatch(/^CONFIGURATION .*has no current context/);
+    expect(await connect({ inCluster: true })).toBe('at home');
+    expect((await run('ls')).output).toMatch(/^home /m);
+  });
+
+  test("contexts of the Pod's own cluster need no option", async () => {
+    const { home, setKubeconfig, connect } = await createPod();
+    setKubeconfig(contextsOf({ a: home, b: home }));
+    expect(await connect()).toBe('at home');
   });
 });
 

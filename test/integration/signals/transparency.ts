@@ -12,7 +12,15 @@ import {
   liveProcess,
 } from '../../../src/supervisor/procfs.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
-import { CTRL_C, Terminal, untilDead, type Shells } from './terminal.ts';
+import {
+  CTRL_C,
+  CTRL_Z,
+  Terminal,
+  untilDead,
+  untilRunning,
+  untilSuspended,
+  type Shells,
+} from './terminal.ts';
 
 const ENTRIES = {
   // `env` replaces itself with the command.
@@ -103,6 +111,30 @@ export function transparencyOfHelperShell(shells: Shells): void {
     'next step after 130',
     interrupting('bash', handling(130)),
   );
+
+  for (const shell of ['bash', 'dash']) {
+    compare(
+      `Ctrl-Z suspends a ${shell} script, which continues with bg and fg`,
+      'next step after 7',
+      async (terminal, under) => {
+        await startScript(terminal, shell, `${under} tool`);
+        const { tool, leasehold: script } = await terminal.untilToolStarts();
+        await terminal.press(CTRL_Z);
+        await terminal.untilStopped();
+        terminal.enter('bg');
+        await untilRunning(tool);
+        await terminal.expectPrompt();
+        // The tool now reads in the background.
+        await terminal.openGate();
+        await untilSuspended(script);
+        await terminal.expectPrompt();
+        terminal.enter('fg');
+        await terminal.expectToolReads(tool);
+        terminal.enter('quit');
+        return resultOf(terminal);
+      },
+    );
+  }
 
   compare('an exit with 130 interrupts nobody', 'next step after 130', async (terminal, under) => {
     await terminal.write('deploy', `${under} sh -c 'exit 130'\necho "next step after $?" >result`);
@@ -292,9 +324,68 @@ export function transparency(): void {
     hangingUp((job) => `nohup sh -c "${job} </dev/null; true" &`),
   );
   compare(
+    'so does a job that a dash script starts with nohup',
+    'survived',
+    hangingUp((job) => `dash -c "nohup ${job} >log 2>&1 & sleep 1000"`),
+  );
+  compare(
+    'so does a nested job under nohup',
+    'survived',
+    hangingUp((job) => `nohup ${ENTRIES.exec(`outer-${String((count += 1))}`)} ${job} &`),
+  );
+  compare(
+    'so does a step in the foreground of a script that ignores SIGHUP',
+    'survived',
+    hangingUp((job) => `dash -c "trap '' HUP; ${job}; true"`),
+  );
+  compare(
     'a job without nohup ends with its terminal',
     '',
-    hangingUp((job) => `${job} </dev/null >log 2>&1 &`),
+    hangingUp((job) => `${job} >log &`),
+  );
+  compare(
+    'so does a nested command in the foreground',
+    '',
+    hangingUp((job) => `${ENTRIES.exec(`outer-${String((count += 1))}`)} ${job}`),
+  );
+
+  for (const [redirection, terminals] of [
+    ['', '0 1 2'],
+    ['>out', '0 2'],
+    ['2>log', '0 1'],
+    ['</dev/null >out', '2'],
+  ] as const) {
+    compare(
+      `ignoring SIGHUP changes no stream of \`command ${redirection}\``,
+      terminals,
+      async (terminal, under) => {
+        await terminal.write(
+          'step',
+          'for fd in 0 1 2; do [ -t $fd ] && all="$all $fd"; done; echo $all >result',
+        );
+        await terminal.write('backup', `trap '' HUP\n${under} sh step ${redirection}\ntrue`);
+        return finish(terminal, 'bash backup');
+      },
+    );
+  }
+
+  compare('ignoring SIGHUP drops no variable', 'a b', (terminal, under) => {
+    const words = under.replace('leasehold', terminal.leasehold);
+    return finish(terminal, `env 'db-name=a b' nohup ${words} printenv db-name >result 2>log`);
+  });
+
+  test.concurrent.for(['', '</dev/null'])(
+    'Ctrl-Z does not suspend `exec %s` in a script that ignores it',
+    async (redirection) => {
+      using terminal = await open();
+      const under = ENTRIES.exec(`ignored-${String((count += 1))}`);
+      await startScript(terminal, 'bash', `trap '' TSTP\n${under} tool 7 ${redirection}`);
+      await terminal.shows(/tool \d+ started/);
+      await terminal.press(CTRL_Z);
+      await terminal.shows(/\^Z/);
+      await terminal.openGate();
+      expect(await resultOf(terminal)).toBe('next step after 7');
+    },
   );
 
   test.concurrent('a wait under nohup outlasts its terminal', async () => {

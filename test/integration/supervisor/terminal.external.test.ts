@@ -79,7 +79,7 @@ needs(TERMINAL).describe('leasehold exec in a terminal', () => {
     await typeThrough(start('ctrl-z', ECHO));
   });
 
-  test('ignores Ctrl-Z if the parent process has no job control, as in a script', async () => {
+  test('ignores Ctrl-Z if no shell could resume the parent process either', async () => {
     const { namespace, environment } = fixture();
     const words = ['exec', 'ctrl-z-in-script', '-n', namespace, '--', 'sh', '-c', ECHO];
     const within = ['run', '--', process.execPath, MAIN, ...words];

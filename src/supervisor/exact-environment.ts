@@ -1,12 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import type { CommandLine } from './watchdog-messages.ts';
 
 const ENV = '/usr/bin/env';
 const PREFIX = 'LEASEHOLD_VARIABLE_';
 
-interface Invocation {
+export interface Invocation {
   readonly words: readonly string[];
-  readonly environment: CommandLine['environment'];
+  readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 /**
