@@ -32,6 +32,9 @@ export const BREAKS: readonly Break[] = [
   // Semaphores
 
   // The sidecar and its clients
+  { step: 'A Python leader must not return without a check of its term.' },
+  { step: 'A Python leader that ignores a loss ends its process' },
+  { step: 'Holds of the clients pass on later after an abort.' },
 
   // Commands
   { step: 'A fully redirected job ignores SIGHUP.' },

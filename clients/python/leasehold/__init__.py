@@ -12,6 +12,7 @@ from ._election import Election
 from ._errors import (
     Conflict,
     InvalidArgument,
+    LeaderReturned,
     LeaseholdError,
     LockLost,
     LockTimeout,
@@ -34,6 +35,7 @@ __all__ = [
     "Held",
     "InvalidArgument",
     "Job",
+    "LeaderReturned",
     "LeaseholdError",
     "Lock",
     "LockLost",

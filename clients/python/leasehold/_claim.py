@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import socket
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -58,15 +59,18 @@ class Claim:
         self.cancelled = Event()
         self.is_persistent = False
         """Set by `Election.run`, whose end nobody may notice in the background."""
+        self.stopped: Event | None = None
+        """For a term: the event that `Election.stop` sets."""
         self._path = path
         self.query = query
         self._is_job = collection == "jobs"
-        self._is_election = collection == "elections"
+        self.is_election = collection == "elections"
 
     def acquire(self, wait: float) -> Grant:
         """Waits for a valid grant. After a lost response, the same id gets the same grant."""
         deadline = _time.now() + wait
         failures = 0
+        outage = None
         reported_status = None
         while not self.cancelled:
             remaining = max(0, deadline - _time.now())
@@ -78,7 +82,7 @@ class Claim:
             if self.cancelled:
                 break
             timeout = step + max(RESPONSE_TIMEOUT, ttl / 3)
-            if self._is_election:
+            if self.is_election:
                 # After the wait, the sidecar still finds out who leads.
                 timeout += RESPONSE_TIMEOUT
             if not wait:
@@ -93,9 +97,16 @@ class Claim:
                     raise
             except Unavailable as error:
                 failures += 1
+                if error.code != "UNREACHABLE":
+                    outage = error
+                elif not isinstance(error.__cause__, socket.timeout):
+                    outage = None
                 # Even a try is repeated once, because only its response may have been lost.
-                if failures > 1 and _time.now() >= deadline:
-                    raise
+                if (failures > 1 or outage) and _time.now() >= deadline:
+                    # A sidecar that has reported an outage is slow because of it.
+                    if outage is None or outage is error:
+                        raise
+                    raise outage from error
                 if failures == 3:
                     warn("Retrying to acquire %r: %s", self.name, error)
                 self.cancelled.wait(RETRY_DELAY if failures > 1 else 0)
@@ -121,13 +132,13 @@ class Claim:
         query = {"wait": _time.encode(wait)}
         return self._request_grant("GET", f"{self._path}/{self.id}", query, timeout)
 
-    def release(self, failure: str | None, timeout: float) -> None:
+    def release(self, outcome: str, failure: str | None, timeout: float) -> None:
         """Retries until `timeout`. If that fails, the claim expires because nobody renews it."""
         query = {"outcome": "failed", "error": failure} if self._is_job and failure else {}
         deadline = _time.now() + timeout
         while self.process.is_current:
             try:
-                self.transport.request("DELETE", f"{self._path}/{self.id}", query, timeout)
+                self.transport.request("DELETE", f"{self._path}/{self.id}", query, timeout, outcome)
             except LeaseholdError as error:
                 timeout = deadline - _time.now() - RETRY_DELAY
                 if not isinstance(error, Unavailable) or timeout <= 0:
@@ -146,12 +157,12 @@ class Claim:
                 self.transport.request("DELETE", f"{self._path}/{self.id}", query, WITHDRAW_TIMEOUT)
 
     def log_loss(self, loss: LockLost) -> None:
-        kind = "leadership of" if self._is_election else "run of" if self._is_job else "lock"
+        kind = "leadership of" if self.is_election else "run of" if self._is_job else "lock"
         warn("Lost the %s %r: %s", kind, self.name, loss)
 
     def _is_transient(self, error: LeaseholdError) -> bool:
         if error.status == 429:
-            return self._is_election
+            return self.is_election
         return self.is_persistent and (error.status in (403, 421) or error.status >= 500)
 
     def _lock_delay(self) -> float:

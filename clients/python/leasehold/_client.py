@@ -94,10 +94,23 @@ class Client:
         )
 
     def election(
-        self, name: str, *, wait: Duration | None = None, hold: Duration | None = None
+        self,
+        name: str,
+        *,
+        wait: Duration | None = None,
+        hold: Duration | None = None,
+        exit_on_stuck_work: bool = True,
     ) -> Election:
-        """Returns a candidate, by default without a time limit. See `lock` for `hold`."""
-        return Election(self._resource("elections", name, {"hold": parameter(hold, "hold")}), wait)
+        """Returns a candidate.
+
+        Args:
+            name: Identifies the election in the namespace, for programs in all languages.
+            wait: How long to campaign. None means no limit.
+            hold: See `lock`.
+            exit_on_stuck_work: Whether the process exits if the work ignores the loss of its term.
+        """
+        resource = self._resource("elections", name, {"hold": parameter(hold, "hold")})
+        return Election(resource, wait, exit_on_stuck_work)
 
     def job(
         self,
@@ -115,7 +128,7 @@ class Client:
 
         Args:
             name: Identifies the job in the namespace, for programs in all languages.
-            at_most: The longest run. After that, the run is lost and the next one can start.
+            at_most: The longest run. After that, the run is lost.
             every: The interval, counted from 1970 in UTC: 3600 means each full hour.
             cron: A schedule such as "0 3 * * *".
             time_zone: The IANA time zone of `cron`. By default, UTC.

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 _entries: ContextVar[tuple[_Entry, ...]] = ContextVar("leasehold", default=())
 # Only its tokens matter: `reset` accepts a token in the context that created it, not in a copy.
 _origin: ContextVar[None] = ContextVar("leasehold origin")
+is_internal: ContextVar[bool] = ContextVar("leasehold internal", default=False)
+"""True in the package's own threads and tasks, whose checks of a hold are not the work's."""
 
 
 class _Entry:

@@ -42,6 +42,7 @@ def link_to_enclosing(held: Held) -> None:
     outer = [each for each in unreleased_holds() if each._open_blocks]
     # A fork loses the holds of its parent at once, which must not affect its own.
     if outer := [each for each in outer if each._claim.process.is_current]:
+        held._enclosing = outer
         held._nested_view = (NestedRun if isinstance(held, Run) else NestedHeld)(held, outer)
 
 
@@ -90,7 +91,13 @@ class NestedHeld(Held):
             held._raise_if_lost()
 
     def _remaining(self) -> float:
-        remaining = [(held, held._remaining()) for held in self._holds]
+        for held in self._holds:
+            if monitor := held._monitor:
+                monitor.on_check()
+        return self._seconds_left()
+
+    def _seconds_left(self) -> float:
+        remaining = [(held, held._seconds_left()) for held in self._holds]
         return min(seconds for held, seconds in remaining if self._depends_on(held))
 
     def _depends_on(self, held: Held) -> bool:

@@ -14,6 +14,7 @@ from ._errors import LockLost
 from ._event import Event
 from ._held import Held
 from ._interrupter import Interrupter
+from ._leader import LeaderMonitor
 from ._log import warn
 from ._process import current_process, start_thread
 from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
@@ -32,13 +33,17 @@ class Election(Scoped):
 
     The leader must stop its work when `term.should_stop` is set: it has lost the term, or it was
     asked to resign. Async work is cancelled then. Leaving the block resigns.
+
+    If the work still runs 30 seconds after a loss, the process exits. Blocking work that has never
+    checked its term has only until the next leader can start.
     """
 
-    def __init__(self, resource: Resource, wait: Duration | None) -> None:
+    def __init__(self, resource: Resource, wait: Duration | None, exit_on_stuck_work: bool) -> None:
         super().__init__()
         self.name = resource.name
         self._resource = resource
         self._wait = wait_seconds(wait)
+        self._exit_on_stuck_work = exit_on_stuck_work
         self._stopped = Event()
         self._on_stop: list[Callable[[], None]] = []
 
@@ -53,7 +58,8 @@ class Election(Scoped):
         """Calls `work` in each term. It campaigns again if `work` returns after `should_stop`.
 
         Ends after `stop`, if `work` returns by itself, or if `work` raises another exception than
-        the `LockLost` of its term.
+        the `LockLost` of its term. If `work` returns by itself and has never checked its term,
+        raises `LeaderReturned`. This process then keeps the term until it ends or campaigns again.
         """
         process = current_process()
         # A fork of the leader must not become a candidate when it leaves the term of its parent.
@@ -63,7 +69,7 @@ class Election(Scoped):
                 with Owner(term):
                     # After `stop`, the withdrawal of the campaign may have released this term.
                     if not self._stopped:
-                        reject_deferred(work(term))
+                        self._lead(term, work)
                     if not term.should_stop:
                         return
             except LockLost as error:
@@ -112,6 +118,21 @@ class Election(Scoped):
     def _interrupt_event(self, held: Held) -> Event:
         return held.should_stop
 
+    def _on_enter(self, held: Held) -> None:
+        self._monitor(held)
+
+    def _monitor(self, term: Held) -> LeaderMonitor:
+        exits = self._exit_on_stuck_work and not term._claim.transport.is_fake
+        return LeaderMonitor(term, exits=exits)
+
+    def _lead(self, term: Held, work: Callable[[Held], object]) -> None:
+        monitor = self._monitor(term)
+        try:
+            reject_deferred(work(term))
+            monitor.check_return()
+        finally:
+            monitor.end()
+
     def _new_claim(self) -> Claim:
         claim = self._resource.new_claim()
         if holds_of_caller(claim):
@@ -123,6 +144,7 @@ class Election(Scoped):
         while not self._stopped:
             claim = self._new_claim()
             claim.is_persistent = True
+            claim.stopped = self._stopped
             cancel = partial(_withdraw_in_background, claim)
             self._on_stop.append(cancel)
             try:
@@ -139,8 +161,10 @@ class Election(Scoped):
         while process.is_current and not self._stopped:
             term = None
             try:
-                async with _PersistentElection(self._resource, self._wait) as term:
+                async with _PersistentElection(self) as term:
                     reject_deferred(await work(term))
+                    if term._monitor and not self._stopped:
+                        term._monitor.check_return()
                     if not term.should_stop:
                         return
             except LockLost as error:
@@ -157,9 +181,14 @@ class Election(Scoped):
 class _PersistentElection(Election):
     """Leads for one term of `run_async`."""
 
+    def __init__(self, parent: Election) -> None:
+        super().__init__(parent._resource, parent._wait, parent._exit_on_stuck_work)
+        self._stopped = parent._stopped
+
     def _new_claim(self) -> Claim:
         claim = super()._new_claim()
         claim.is_persistent = True
+        claim.stopped = self._stopped
         return claim
 
 

@@ -37,6 +37,10 @@ class ReentrantError(LeaseholdError):
     """The caller already holds the lock, so it would wait for itself."""
 
 
+class LeaderReturned(LeaseholdError):
+    """The work of `Election.run` has returned while it led, and has never checked its term."""
+
+
 class InvalidArgument(LeaseholdError, ValueError):
     """The client or the sidecar rejected a name or an option."""
 

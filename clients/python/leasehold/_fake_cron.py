@@ -41,7 +41,36 @@ def shortest_gap(expression: str) -> float:
     days = _sample_days(day, month, weekday)
     if not days:
         raise ValueError("its moment never comes")
+    if len(fields) == 6:
+        _check_spring_days(day, weekday)
+    elif _differs_in_kubernetes(day, weekday):
+        raise ValueError("it may run on other days than a CronJob: write the days without a step")
     return min(_min_gap(times), _min_gap(days) * _DAY - (times[-1] - times[0]))
+
+
+def _check_spring_days(day: str, weekday: str) -> None:
+    """Rejects fields that mean other days in Spring or Quartz."""
+    if day == "?" and re.match("[1-7]", weekday):
+        raise ValueError("1 is Monday in cron, and Sunday in Quartz: write names, such as MON")
+    if not {day, weekday} & {"*", "?", "1/1"} and not weekday.startswith("+"):
+        raise ValueError(f"Spring requires both days, and cron only one: write +{weekday} for both")
+    if re.match(r"\+?(\*|sun|sun-7)/[2-7]", weekday):
+        raise ValueError("Spring's week starts on Monday: write names, such as MON,WED,FRI")
+
+
+def _differs_in_kubernetes(day: str, weekday: str) -> bool:
+    if re.search("[lw]", day) or re.search("[l#+]|(?<!/)7", weekday):
+        return False
+    # If one field is a wildcard, only the other counts. The two disagree on which steps are one.
+    is_wildcard = re.compile(r"(^|,)[*?](/1)?(,|$)").search
+    for field, other in ((day, weekday), (weekday, day)):
+        if is_wildcard(field) and "/" in field and not is_wildcard(other):
+            return True
+    if day == "1/1" and not is_wildcard(weekday):
+        return True
+    # A step such as 1/2 ends on Saturday in Kubernetes. Here it can reach 7, which is Sunday.
+    steps = re.findall(r"(?:^|,)(\d+)/(\d+)", _numbered(weekday, _WEEKDAYS, 0))
+    return any(int(first) > 0 and (7 - int(first)) % int(step) == 0 for first, step in steps)
 
 
 def _min_gap(values: list[int]) -> float:

@@ -63,7 +63,10 @@ def _check_schedule(query: Mapping[str, str], options: Options) -> None:
         except ValueError as error:
             raise invalid(f"cron is {query['cron']!r}: {error}") from None
         _require(at_least < gap, f"at_least must be shorter than the {gap} seconds between ticks")
-        _require(_is_time_zone(query.get("timeZone", "UTC")), "time_zone must be an IANA name")
+        zone = query.get("timeZone", "UTC")
+        _require(_is_time_zone(zone), "time_zone must be an IANA name")
+        is_abbreviation = len(zone) == 3 and zone.isalpha() and zone.upper() not in ("UTC", "GMT")
+        _require(not is_abbreviation, f"time_zone {zone!r} is an abbreviation: write Area/City")
         return
     _require(options.every >= 1, "every must be at least 1 second")
     _require(at_least < options.every, "at_least must be shorter than every")

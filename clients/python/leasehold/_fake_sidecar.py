@@ -58,6 +58,7 @@ class _Record:
 
 class FakeSidecar:
     server_prefix = ""
+    is_fake = True
 
     def __init__(self) -> None:
         self.url = f"fake://{id(self):x}"
@@ -87,7 +88,9 @@ class FakeSidecar:
             if claim.loss or claim.release_reason:
                 refresh()
 
-    def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
+    def request(
+        self, method: str, path: str, query: Mapping[str, str], timeout: float, outcome: str = ""
+    ) -> Json:
         if not self._process.is_current:
             raise RuntimeError("a FakeClient works in one process only: use a sidecar after a fork")
         route = _PATH.fullmatch(path)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Callable, NoReturn
 
 from . import _context, _time
 from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
-from ._errors import LeaseholdError, LockLost
+from ._errors import LeaderReturned, LeaseholdError, LockLost
 from ._event import Event
 from ._interrupter import Interrupter
 from ._keepalive_threads import call_later, start_or_warn
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from typing_extensions import Self
+
+    from ._leader import LeaderMonitor
 
 # All times are in seconds.
 RELEASE_TIMEOUT = 3.0
@@ -72,6 +74,9 @@ class Held:
         self._is_closing = False
         # What `current()` returns instead, if the hold was acquired inside the blocks of others.
         self._nested_view: Held | None = None
+        # The holds of the blocks around this one, until it is released.
+        self._enclosing: list[Held] = []
+        self._monitor: LeaderMonitor | None = None
         self._apply(grant)
 
     @property
@@ -159,7 +164,9 @@ class Held:
             self._check_block()
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
+        # A log line is no check by the work.
+        valid = self._seconds_left() > 0
+        return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={valid}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a hold cannot be copied or sent to another process: pass its fence")
@@ -281,8 +288,28 @@ class Held:
         # Everybody who can read Leases sees the failure of a job, so the message is left out.
         cause = error if error is not None else self._endings[0]
         failure = None if cause is None else type(cause).__name__
-        timeout = RELEASE_TIMEOUT if was_valid else WITHDRAW_TIMEOUT
-        return lambda: self._claim.release(failure, timeout)
+        # A run that has exceeded `at_most` blocks the next ticks until this release.
+        timeout = RELEASE_TIMEOUT if was_valid or isinstance(self, Run) else WITHDRAW_TIMEOUT
+        outcome = self._outcome(error)
+        self._enclosing = []
+        return lambda: self._claim.release(outcome, failure, timeout)
+
+    def _outcome(self, error: BaseException | None) -> str:
+        """Returns how the work has ended. The sidecar decides from it when the hold passes on."""
+        if isinstance(error, LeaderReturned):
+            return "abandoned"
+        if self._endings[0] is not None or isinstance(error, (SystemExit, KeyboardInterrupt)):
+            return "interrupted"
+        if self._aborted_by is None and not _is_failure(error):
+            return "done"
+        return "interrupted" if any(each._is_stopping for each in self._enclosing) else "failed"
+
+    @property
+    def _is_stopping(self) -> bool:
+        """Whether the package has told the work to stop. A holder may ignore a request."""
+        claim = self._claim
+        is_resigning = claim.is_election and (self.release_requested or claim.stopped)
+        return any(self._endings[:1]) or bool(is_resigning)
 
     def _raise_ended(self) -> NoReturn:
         self._raise_if_lost()
@@ -294,6 +321,11 @@ class Held:
             raise LockLost(loss.code, loss.message, loss.status)
 
     def _remaining(self) -> float:
+        if monitor := self._monitor:
+            monitor.on_check()
+        return self._seconds_left()
+
+    def _seconds_left(self) -> float:
         """Returns the seconds of validity that are left, and ends the hold if there are none."""
         if self._endings:
             return 0
@@ -352,10 +384,11 @@ class Held:
             self._end(loss)
 
     def _start_keepalive(self) -> None:
-        if self.valid:
+        if self._seconds_left() > 0:
             start_or_warn(self._keep_alive)
 
     def _keep_alive(self) -> None:
+        _context.is_internal.set(True)
         try:
             with self._claim.transport.reserve(self._claim.id):
                 self._renew_until_end()

@@ -46,12 +46,18 @@ class Transport(Protocol):
     """Identifies the sidecar. It has no `/servers/NAME`."""
     server_prefix: str
     """The `/servers/NAME` at the end of the configured URL, or an empty string."""
+    is_fake: bool
 
     def prepare(self, query: Mapping[str, str]) -> float:
         """Precedes each request that acquires. Returns the sidecar's TTL, or 0 if it is unknown."""
 
-    def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
-        """Returns the body of a successful response. Raises `LeaseholdError` otherwise."""
+    def request(
+        self, method: str, path: str, query: Mapping[str, str], timeout: float, outcome: str = ""
+    ) -> Json:
+        """Returns the body of a successful response. Raises `LeaseholdError` otherwise.
+
+        A release states the `outcome` of the work.
+        """
 
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
         """Lets a fake make a holder read its state at once, which keeps tests deterministic."""
@@ -61,6 +67,8 @@ class Transport(Protocol):
 
 
 class HttpTransport:
+    is_fake = False
+
     def __init__(self, url: str, source: str) -> None:
         """`source` names the origin of the URL in errors."""
         if not url.startswith("http://"):
@@ -97,13 +105,17 @@ class HttpTransport:
                 self._exchange("GET", f"{self._prefix}/healthz", {}, PREPARE_TIMEOUT)
         return process.ttls.get(self.url, 0)
 
-    def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
+    def request(
+        self, method: str, path: str, query: Mapping[str, str], timeout: float, outcome: str = ""
+    ) -> Json:
         target = self._prefix + path
         if query:
             target += "?" + "&".join(f"{key}={quote(value)}" for key, value in query.items())
         own = self._process_connection() if _ends_with_process(query) else None
         owner = own if own and own.is_registered and own.covers_forks() else None
         headers = {"Leasehold-Process": owner.id} if owner else {}
+        if outcome:
+            headers["Leasehold-Outcome"] = outcome
         status, content = self._exchange(method, target, headers, timeout)
         try:
             body = json.loads(content)

@@ -7,7 +7,7 @@ import sys
 from contextlib import suppress
 from weakref import WeakKeyDictionary
 
-from ._context import running_loop
+from ._context import is_internal, running_loop
 from ._event import Event
 
 # Replaces `Task.cancelling()` before Python 3.11. It counts only the cancellations of this module.
@@ -52,6 +52,7 @@ class Interrupter:
         return isinstance(error, asyncio.CancelledError)
 
     async def _watch(self, event: Event, again: Event | None) -> None:
+        is_internal.set(True)
         await event.wait_async()
         self._cancel()
         if again is not None and not again.is_set():

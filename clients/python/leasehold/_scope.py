@@ -95,6 +95,9 @@ class Scoped(ABC):
         """Returns the event that cancels an `async with` block."""
         return held.lost
 
+    def _on_enter(self, held: Held) -> None:  # noqa: B027
+        """Called in the thread or task of a block, before its body."""
+
     def __getstate__(self) -> dict[str, object]:
         return {**self.__dict__, "_blocks": []}
 
@@ -130,6 +133,7 @@ class Scoped(ABC):
 
     def _push_block(self, block: _Block) -> None:
         block.held._open_block()
+        self._on_enter(block.held)
         self._blocks.append(block)
         _entered.set((*(each for each in _entered.get() if each.frame), block))
 
@@ -153,4 +157,6 @@ class Scoped(ABC):
         self._blocks.remove(blocks[-1])
         blocks[-1].frame = None
         blocks[-1].held._close_block()
+        if monitor := blocks[-1].held._monitor:
+            monitor.end()
         return blocks[-1]

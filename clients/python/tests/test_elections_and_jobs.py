@@ -16,6 +16,7 @@ def test_run_campaigns_again_after_a_term_until_the_work_returns_by_itself(fake,
 
     def work(term):
         fences.append(term.fence)
+        term.check()
         if len(fences) == 1:
             getattr(fake, ending)("x")
             assert term.should_stop

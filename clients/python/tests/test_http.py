@@ -140,6 +140,22 @@ def test_a_try_that_is_repeated_can_still_wait_out_a_dead_holder(fake, monkeypat
     assert timeouts == [40, 40]
 
 
+@pytest.mark.parametrize("wait", [0, 30])
+def test_an_outage_that_the_sidecar_reports_is_not_blamed_on_it(fake, monkeypatch, suspend, wait):
+    errors = [leasehold.Unavailable("API_UNREACHABLE", "the API server is down", 503)]
+
+    def request(method, path, query, timeout):
+        if errors:
+            raise errors.pop()
+        assert wait or method == "DELETE"
+        suspend(timeout)
+        raise leasehold.Unavailable("UNREACHABLE", "no sidecar responds", 503) from socket.timeout()
+
+    monkeypatch.setattr(fake._sidecar, "request", request)
+    with pytest.raises(leasehold.Unavailable, match="API server"):
+        fake.lock("x", wait=wait).acquire()
+
+
 def test_the_url_keeps_its_prefix_and_only_locks_go_to_its_server():
     paths = []
 
@@ -196,7 +212,7 @@ def test_a_candidate_logs_a_rejection_and_retries_until_its_wait_ends(monkeypatc
     with scripted_sidecar(respond) as url:
         with pytest.raises(leasehold.LeaseholdError, match="not now"):
             leasehold.Client(url).election("x", wait=0).acquire()
-        leasehold.Client(url).election("x").run(terms.append)
+        leasehold.Client(url).election("x").run(lambda term: terms.append(term.valid))
     assert len(terms) == 1
     assert caplog.text.count("not now") == 1
 
@@ -217,7 +233,7 @@ def test_a_campaign_for_one_term_retries_only_an_overload(monkeypatch, status):
             with pytest.raises(leasehold.LeaseholdError) as caught:
                 campaign()
             assert caught.value.status == status
-        asyncio.run(election.run_async(lambda _: asyncio.sleep(0)))
+        asyncio.run(election.run_async(lambda term: term.should_stop.wait_async(0)))
     assert not statuses
 
 

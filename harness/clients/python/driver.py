@@ -15,6 +15,7 @@ from concurrent.futures import Future
 from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
+from rule import rule
 from share import share
 
 import leasehold
@@ -92,6 +93,7 @@ class Driver:
             args["name"],
             every=duration(args, "every"),
             cron=args.get("cron"),
+            time_zone=args.get("timeZone"),
             at_most=duration(args, "atMost"),
         )
 
@@ -342,4 +344,4 @@ def main(mode: str, api: str = "sync") -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    rule(*sys.argv[2:]) if sys.argv[1] == "rule" else main(*sys.argv[1:])
