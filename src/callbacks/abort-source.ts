@@ -4,6 +4,8 @@ import { abortListeners } from '../util/abort-listeners.ts';
 /** A lock, term, job run or shard. Reading `valid` checks the clock, and aborts the work if the time has run out. */
 export interface Protection {
   readonly valid: boolean;
+  /** Starts the crash delay, because requests of work under this hold may still run: see `WorkScope.runAll`. */
+  onInterrupted?(): void;
 }
 
 /** How many signals of finished calls one source keeps in memory for their listeners. */

@@ -10,10 +10,10 @@ const WARN_AFTER_MS = 5_000;
 /** The work gets this fraction of the time until a takeover. The rest covers clock drift and the exit itself. */
 const STOP_FRACTION = 0.8;
 /**
- * How long the work gets if a takeover is already possible. An immediate exit could no longer prevent an overlap, and
- * would also end processes whose work stops promptly.
+ * The work gets this long even if a takeover is near or already possible, as after a pause. An earlier exit would also
+ * end processes whose work stops promptly.
  */
-const LATE_STOP_MS = 1_000;
+const MIN_STOP_MS = 1_000;
 /** By default, a shard has this long after its loss. Otherwise an outage would end every member that finishes a batch. */
 const SHARD_STOP_MS = 30_000;
 /** By default, a job exits this long before its next tick, which other processes determine by their own clocks. */
@@ -22,6 +22,12 @@ const TICK_MARGIN_MS = 5_000;
 const MAX_CAUSES = 8;
 
 type WorkId = Pick<Extract<LeaseholdEvent, { type: 'work-stuck' }>, 'kind' | 'name'>;
+
+interface MonitoredHold {
+  readonly valid: boolean;
+  /** Whether the work has given the hold up, and may be waiting for leasehold's write. */
+  readonly isReleasing?: boolean;
+}
 
 /** Kept beside the events, because only their messages need it, and their fields are public API. */
 const waitsByReport = new WeakMap<LeaseholdEvent, readonly string[]>();
@@ -38,18 +44,13 @@ export function waitsOf(report: LeaseholdEvent): readonly string[] {
 export class StopMonitor {
   readonly #deps: Deps;
   readonly #work: WorkId;
-  readonly #hold: { readonly valid: boolean };
+  readonly #hold: MonitoredHold;
   readonly #waits: Iterable<Wait>;
   #abortedAt: number | undefined;
   #hasEnded = false;
   readonly #cancels: (() => void)[] = [];
 
-  constructor(
-    deps: Deps,
-    work: WorkId,
-    hold: { readonly valid: boolean },
-    waits: Iterable<Wait> = [],
-  ) {
+  constructor(deps: Deps, work: WorkId, hold: MonitoredHold, waits: Iterable<Wait> = []) {
     this.#deps = deps;
     this.#work = work;
     this.#hold = hold;
@@ -74,7 +75,7 @@ export class StopMonitor {
     if (this.#abortedAt === undefined) this.#start();
     const { clock, exitPolicy } = this.#deps;
     const now = clock.now();
-    const delay = takeoverAt > now ? (takeoverAt - now) * STOP_FRACTION : LATE_STOP_MS;
+    const delay = Math.max((takeoverAt - now) * STOP_FRACTION, MIN_STOP_MS);
     const { kind } = this.#work;
     if (!exitPolicy?.isDefault || kind === 'election') this.#exitAfter(delay);
     else if (kind === 'shard') this.#exitAfter(Math.max(delay, SHARD_STOP_MS));
@@ -98,6 +99,7 @@ export class StopMonitor {
     this.#abortedAt = this.#deps.clock.now();
     this.#schedule(WARN_AFTER_MS, () => {
       const fields = this.#eventFields();
+      if (this.#hold.isReleasing) return;
       if (fields.isHeld && this.#deps.isStepDownWarningMuted?.()) return;
       this.#report({ type: 'work-stuck', ...fields });
     });

@@ -14,9 +14,13 @@ interface Work {
    * callback.
    */
   isOver: boolean;
+  /** The callbacks that run in this call, also nested ones. Without any, the call only waits or cleans up. */
+  readonly callbacks: Set<Callback>;
   /** Set by {@link trackWaits}. */
   waits?: Set<Wait>;
 }
+
+type Callback = Pick<AbortController, 'signal'>;
 
 /** A call that waits for a lock or a permit. */
 export interface Wait {
@@ -50,13 +54,24 @@ export class TaskTracker {
   readonly #onFinished: (() => void)[] = [];
   readonly #onIdle: (() => void)[] = [];
 
+  /** The calls whose callbacks still run although their signals have aborted. */
   get names(): readonly string[] {
-    return [...new Set([...this.#running].map(({ what }) => what))];
+    const stuck = [...this.#running].filter(({ callbacks }) =>
+      [...callbacks].some(({ signal }) => signal.aborted),
+    );
+    return [...new Set(stuck.map(({ what }) => what))];
   }
 
   /** Runs and tracks `task`, so that `close()` waits until the task has ended. */
   async run<T>(what: string, task: () => Promise<T>): Promise<T> {
-    const work: Work = { what, of: this, closes: new Set(), holds: 0, isOver: false };
+    const work: Work = {
+      what,
+      of: this,
+      closes: new Set(),
+      callbacks: new Set(),
+      holds: 0,
+      isOver: false,
+    };
     // Remove the finished tasks from the list of enclosing tasks. Otherwise the list would grow forever when each task
     // starts the next task.
     const outer = (currentWork.getStore() ?? []).filter(({ isOver }) => !isOver);
@@ -166,6 +181,15 @@ export function registerHold(): () => void {
   return () => {
     work.holds -= 1;
     if (work.holds === 0) work.of.leave(work);
+  };
+}
+
+/** Records a running callback in the enclosing calls. Call the returned function when it has ended. */
+export function registerCallback(callback: Callback): () => void {
+  const works = currentWork.getStore() ?? [];
+  for (const { callbacks } of works) callbacks.add(callback);
+  return () => {
+    for (const { callbacks } of works) callbacks.delete(callback);
   };
 }
 

@@ -1,9 +1,10 @@
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { AbortSource, MAX_RETAINED_SIGNALS, type Protection } from './abort-source.ts';
 import { checkClockOnRead } from './clock-check.ts';
 import { reasonOf } from '../util/abort.ts';
 import { LeaseholdError, textOf } from '../util/errors.ts';
 import { SignalFollower } from './signal-follower.ts';
+import { registerCallback } from './task-tracker.ts';
 import { warnOnce } from '../util/warn-once.ts';
 import { resultOf } from './work-result.ts';
 
@@ -13,6 +14,8 @@ const TOO_MANY_LISTENERS = `${String(MAX_RETAINED_SIGNALS)} finished calls insid
 
 /** A callback's own `AbortSignal.any([signal])` refers to these inputs weakly, and may check them long after the abort. */
 const inputsOfRunning = new WeakMap<WorkScope, readonly unknown[]>();
+/** The scopes of all primitives form one tree. This is the path to the current callback, with the outermost first. */
+const enclosing = new AsyncLocalStorage<readonly WorkScope[]>();
 const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
 
 /**
@@ -36,6 +39,7 @@ export class WorkScope {
   #signal: AbortSignal | undefined;
   #follower: SignalFollower | undefined;
   #end: PromiseWithResolvers<void> | undefined;
+  #cleanUps: Set<Promise<unknown>> | undefined;
 
   /** @param parents - their signals abort this scope's signal too, also after the callback has returned */
   constructor(protection: Protection, parents?: readonly Parent[]) {
@@ -48,30 +52,32 @@ export class WorkScope {
   /**
    * Runs one callback in several scopes, one for each of its holds.
    *
-   * @param afterRejection - if it returns a promise, the callback counts as running until that resolves
+   * The callback is _interrupted_ if it rejects after its own signal, or that of an enclosing callback, has aborted. Its
+   * requests were sent under all enclosing holds, so each of them gets the crash delay.
    */
-  static async runAll<T>(
-    scopes: readonly WorkScope[],
-    work: () => T | Promise<T>,
-    afterRejection?: () => Promise<void> | undefined,
-  ): Promise<T> {
-    const context = new AsyncResource('leasehold');
-    for (const scope of scopes) {
-      scope.#state = 'running';
-      scope.#context = context;
-      scope.#retainInputs();
-    }
+  static async runAll<T>(scopes: readonly WorkScope[], work: () => T | Promise<T>): Promise<T> {
+    const path = [...WorkScope.enclosing(), ...scopes];
+    const unregister = scopes.map(registerCallback);
     try {
-      const result = await resultOf(work);
+      const result = await enclosing.run(path, () => {
+        const context = new AsyncResource('leasehold');
+        for (const scope of scopes) {
+          scope.#state = 'running';
+          scope.#context = context;
+          scope.#retainInputs();
+        }
+        return resultOf(work);
+      });
       for (const scope of scopes) scope.#state = 'returned';
       return result;
     } catch (error) {
-      const waiting = afterRejection?.();
-      if (waiting) await waiting;
+      if (path.some((scope) => scope.#sources.some(({ reason }) => reason)))
+        for (const scope of path) if (scope.isRunning) scope.#protection.onInterrupted?.();
       for (const scope of scopes) scope.#state = 'threw';
       for (const scope of scopes) scope.#fail(error);
       throw error;
     } finally {
+      for (const one of unregister) one();
       for (const scope of scopes) {
         // The context refers to those of earlier callbacks, so keeping it would leak memory.
         scope.#context = undefined;
@@ -85,8 +91,18 @@ export class WorkScope {
     }
   }
 
-  run<T>(work: () => T | Promise<T>, afterRejection?: () => Promise<void> | undefined): Promise<T> {
-    return WorkScope.runAll([this], work, afterRejection);
+  /** The scopes around the calling code whose callbacks still run. A timer inherits the context of one that has ended. */
+  static enclosing(): readonly WorkScope[] {
+    return enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+  }
+
+  /** Runs `task` as if no callback enclosed it, so that it waits for its clean-ups. */
+  static outside<T>(task: () => T): T {
+    return enclosing.run([], task);
+  }
+
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    return WorkScope.runAll([this], work);
   }
 
   get signal(): AbortSignal {
@@ -113,9 +129,8 @@ export class WorkScope {
     return this.#state === 'running';
   }
 
-  /** Whether {@link abort} was called. Does not create the signal. */
-  get isAborted(): boolean {
-    return this.#source.reason !== undefined;
+  get hasHold(): boolean {
+    return this.#protection.valid;
   }
 
   get hasReturned(): boolean {
@@ -134,6 +149,17 @@ export class WorkScope {
   /** Resolves when the callback has ended, or at once if it is not running. */
   ended(): Promise<void> {
     return this.isRunning ? (this.#end ??= Promise.withResolvers()).promise : Promise.resolve();
+  }
+
+  /** Resolves when the clean-ups that nested calls have deferred so far have ended. Undefined if none is pending. */
+  get cleanUps(): Promise<unknown> | undefined {
+    return this.#cleanUps?.size ? Promise.all(this.#cleanUps) : undefined;
+  }
+
+  /** @param cleanUp - must not reject */
+  addCleanUp(cleanUp: Promise<unknown>): void {
+    (this.#cleanUps ??= new Set()).add(cleanUp);
+    void cleanUp.then(() => this.#cleanUps?.delete(cleanUp));
   }
 
   /** Aborts the signal. The first reason stays. */

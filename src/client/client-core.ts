@@ -30,6 +30,7 @@ import { linked } from '../util/abort.ts';
 import type { Deps } from '../util/deps.ts';
 import { ReleaseWait } from '../callbacks/release-wait.ts';
 import { TaskTracker } from '../callbacks/task-tracker.ts';
+import { WorkScope } from '../callbacks/work-scope.ts';
 import { Elections } from './elections.ts';
 import type { Identity } from './identity.ts';
 import { SharedState } from './shared-state.ts';
@@ -220,7 +221,7 @@ export class ClientCore {
     // The caller of `close()` may be the holder, so a call never waits for a release.
     if (cause === 'call') this.#releaseWait.end();
     else if (!this.isClosing) this.#releaseWait.start();
-    if (!this.isClosing) this.#closed.resolve(this.#close());
+    if (!this.isClosing) this.#closed.resolve(WorkScope.outside(() => this.#close()));
     if (cause === 'signal') this.#limitReleaseWait();
     return this.context.tasks.untilClosed(this.closed);
   }

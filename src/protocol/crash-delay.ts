@@ -34,6 +34,11 @@ export function parseCrashDelay(
   );
 }
 
+/** Reads the delay that a term or run has stored for its successor. An edited value cannot exceed the maximum. */
+export function storedCrashDelay(ms: unknown): number {
+  return typeof ms === 'number' && ms > 0 ? Math.min(ms, CRASH_DELAY_MS) : 0;
+}
+
 /** States the holder's `crashDelay` in a session that it is about to create. */
 export function withCrashDelay(session: Lease, chosenMs: number | undefined): Lease {
   if (chosenMs === undefined) return session;

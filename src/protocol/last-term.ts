@@ -1,4 +1,5 @@
 import { timestamp, objectOf, optional, text, nonNegativeInteger } from '../util/json-fields.ts';
+import { storedCrashDelay } from './crash-delay.ts';
 import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
 
 /**
@@ -23,13 +24,23 @@ export interface LastTerm {
   readonly reason: string;
 }
 
+/** @param delayMs - the rest of the crash delay, for which the successor must wait */
 export function lastTermAnnotation(
   { spec }: Lease,
   ended: string,
   reason: TermEnding,
+  delayMs = 0,
 ): Record<string, string> {
   const { holderIdentity: leader, acquireTime: since, leaseTransitions: term } = spec ?? {};
-  const note = { v: 1, term: term ?? 0, leader, since, ended, reason };
+  const note = {
+    v: 1,
+    term: term ?? 0,
+    leader,
+    since,
+    ended,
+    reason,
+    ...(delayMs > 0 && { delayMs }),
+  };
   return { [LAST_TERM_ANNOTATION]: JSON.stringify(note) };
 }
 
@@ -37,18 +48,28 @@ export function lastTermAnnotation(
  * Reads the most recently finished term from the Lease's annotation. Returns undefined if the annotation is missing or
  * outdated. Other leader election libraries do not update the annotation, so it may describe an older term.
  */
-export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
+export function lastTerm(lease: Lease): LastTerm | undefined {
+  return parseLastTerm(lease)?.last;
+}
+
+/** How long a candidate must wait before it takes a free Lease, because requests of the last leader may still run. */
+export function delayAfterTerm(lease: Lease): number {
+  return parseLastTerm(lease)?.delayMs ?? 0;
+}
+
+function parseLastTerm({ metadata, spec }: Lease): { last: LastTerm; delayMs: number } | undefined {
   const changes = spec?.leaseTransitions ?? 0;
   const term = spec?.holderIdentity ? changes - 1 : changes;
   try {
     const note = objectOf(JSON.parse(metadata.annotations?.[LAST_TERM_ANNOTATION] ?? 'null'));
     if (note.v !== 1 || nonNegativeInteger(note.term) !== term) return undefined;
-    return {
+    const last = {
       leader: text(note.leader),
       since: optional(note.since, timestamp),
       ended: timestamp(note.ended),
       reason: text(note.reason),
     };
+    return { last, delayMs: storedCrashDelay(note.delayMs) };
   } catch {
     return undefined;
   }

@@ -227,9 +227,7 @@ export class Background implements OnApplicationShutdown {
       this.#nextTerm = Promise.withResolvers();
       for (const runner of this.#runners) if (runner.election === name) startInTerm(runner, term);
       await aborted(leadership.signal);
-      const ends = await Promise.allSettled(term.calls);
-      // The election then keeps the term for the crash delay. The errors themselves are reported elsewhere.
-      if (ends.some(({ status }) => status === 'rejected')) leadership.signal.throwIfAborted();
+      await Promise.allSettled(term.calls);
     };
     return [`election ${name}`, (signal) => election.run(lead, { signal })];
   }

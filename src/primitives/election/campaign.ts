@@ -11,6 +11,7 @@ import {
   withPrincipal,
   withPublished,
 } from '../../protocol/election-lease.ts';
+import { delayAfterTerm } from '../../protocol/last-term.ts';
 import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { ExponentialBackoff } from '../../util/backoff.ts';
 import { LeaseholdError } from '../../util/errors.ts';
@@ -142,7 +143,9 @@ export class Campaign {
         ? this.#expiresAt(lease)
         : this.#mayTakeFreeLeaseAt(lease)
       : 0;
-    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt, deletedTermEndsAt);
+    // A lost term has not stored its crash delay.
+    const keptUntil = this.#observation.ownTerm?.keptUntil ?? 0;
+    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt, deletedTermEndsAt, keptUntil);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
     // The candidate is only waiting and has no write to retry. Reset the backoff here, because a successful read does
     // not reset it.
@@ -325,7 +328,7 @@ export class Campaign {
     const { since, settings } = this.#candidate;
     const { identity, retryPeriod } = settings;
     const wait = takeoverDelay(lease, { identity, stood: this.#now - since, retryPeriod });
-    return this.#observation.update(lease, this.#now) + wait;
+    return this.#observation.update(lease, this.#now) + delayAfterTerm(lease) + wait;
   }
 
   /**

@@ -5,6 +5,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { explainedError, type Explanation } from '../../util/explanation.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
+import { awaitCleanUp, type RunCall } from '../../callbacks/clean-up.ts';
 import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { trackWaits } from '../../callbacks/task-tracker.ts';
@@ -158,12 +159,12 @@ export class Term implements Leadership {
   }
 
   resign(): Promise<void> {
-    return this.#resign(this.#request?.transferTo);
+    return awaitCleanUp(this.#clock, this.#resign(this.#request?.transferTo), this.#scope);
   }
 
   async transfer(to: string): Promise<void> {
     checkSuccessor(to);
-    await this.#resign(to);
+    await awaitCleanUp(this.#clock, this.#resign(to), this.#scope);
   }
 
   async publish(value: string | undefined): Promise<void> {
@@ -182,7 +183,7 @@ export class Term implements Leadership {
    * @param mayReturn - whether a return of the callback shows that its work has stopped, although it still leads
    * @throws what the callback throws while it leads. A later error is only reported.
    */
-  async run(work: () => unknown, mayReturn: () => boolean): Promise<void> {
+  async run(call: RunCall, work: () => unknown, mayReturn: () => boolean): Promise<void> {
     const { deps } = this.#candidate.context;
     const monitor = new StopMonitor(
       deps,
@@ -192,11 +193,9 @@ export class Term implements Leadership {
     );
     this.#stopMonitor = monitor;
     try {
-      await this.#scope.run(work, () => {
-        if (!this.valid || !this.#scope.isAborted) return undefined;
-        monitor.onWorkEnded();
-        return outlastRequests(deps, this.#candidate.crashDelayMs);
-      });
+      const working = this.#scope.run(work);
+      call.add(this.#scope);
+      await working;
       this.#hasLeftWork = this.isLeading() && !mayReturn();
     } catch (error) {
       if (this.#scope.hasFailed) throw error;
@@ -206,10 +205,15 @@ export class Term implements Leadership {
     }
   }
 
+  /** Starts the crash delay. The release stores its rest in the Lease, and the successor waits. */
+  readonly onInterrupted = (): void => {
+    this.lease.keptUntil = this.#clock.now() + this.#candidate.crashDelayMs;
+  };
+
   /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
   async stepDown(transferTo = this.#request?.transferTo): Promise<void> {
     if (!this.#scope.hasStarted || !this.valid) {
-      await this.#resign(transferTo);
+      await awaitCleanUp(this.#clock, this.#resign(transferTo));
       return;
     }
     this.#requestStop({ transferTo });
@@ -314,7 +318,13 @@ export class Term implements Leadership {
 
   #writeEndNotice(): Promise<void> {
     const ending = this.#isLastTerm ? 'stopped' : 'resigned';
-    return (this.#endNotice ??= writeEndNotice(this.#candidate.context, this.#wonLease, ending));
+    const { context } = this.#candidate;
+    const write = async (): Promise<void> => {
+      // The notice lets a candidate lead at once.
+      await outlastRequests(context.deps, this.lease.keptUntil - this.#clock.now());
+      await writeEndNotice(context, this.#wonLease, ending);
+    };
+    return (this.#endNotice ??= write());
   }
 
   #resign(transferTo: string | undefined): Promise<void> {

@@ -32,7 +32,7 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   readonly holds: readonly Held[];
   #linked: ReturnType<typeof linked> | undefined;
   #requests: ReturnType<typeof linked> | undefined;
-  #releasing: Promise<void> | undefined;
+  #isReleased = false;
 
   /** @param byName - the held lock for each name; several names may map to the same lock */
   constructor(holds: readonly Held[], byName: ReadonlyMap<N, Held>) {
@@ -44,7 +44,7 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   }
 
   get valid(): boolean {
-    return !this.#releasing && this.holds.every(({ valid }) => valid);
+    return !this.#isReleased && this.holds.every(({ valid }) => valid);
   }
 
   get validFor(): number {
@@ -70,10 +70,11 @@ export class HoldAll<N extends string> implements HeldAll<N> {
     for (const held of this.holds) held.extend(duration);
   }
 
-  release(): Promise<void> {
+  async release(): Promise<void> {
+    this.#isReleased = true;
     this.#requests?.unlink();
-    this.#releasing ??= releaseAll(this.holds).then(() => this.#linked?.unlink());
-    return this.#releasing;
+    await releaseAll(this.holds);
+    this.#linked?.unlink();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

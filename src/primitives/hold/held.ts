@@ -4,6 +4,8 @@ import { milliseconds, type Duration } from '../../util/duration.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { explainedError } from '../../util/explanation.ts';
 import { ownMembers } from '../../util/own-members.ts';
+import { awaitCleanUp, deferCleanUp } from '../../callbacks/clean-up.ts';
+import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
 import type { Attempt } from '../../session/session.ts';
 import { HoldWork } from './hold-work.ts';
@@ -60,6 +62,9 @@ export interface Held extends AsyncDisposable {
    * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or permanently
    * rejected the write, or when the session has ended. Never rejects. A second call does nothing. While a reentrant
    * `run` still uses the lock, the call resolves at once, and that `run` releases the lock when it ends.
+   *
+   * Inside the callback of another hold that has to stop, the call resolves after at most 250 ms. The outermost `run`
+   * then waits for the write.
    */
   release(): Promise<void>;
 }
@@ -106,6 +111,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #expireInContext: (() => void) | undefined;
   #request: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
+  /** When the crash delay of interrupted work ends. The lock passes on no earlier. */
+  #keptUntil: number | undefined;
   /** Set while the lock stays taken after its expiry, so that the callback can stop. */
   #cancelGrace: (() => void) | undefined;
   /** Created by {@link close}. Resolves when this hold ends, or its grace period does. */
@@ -253,8 +260,32 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
       this.#end('released');
       this.#work.endNested();
       this.#work.scope.seal();
+      // A callback that has given up its lock cannot be stuck under it.
+      this.#work.stopMonitor?.onWorkEnded();
     }
-    return this.#releaseEntry();
+    const { scope } = this.#work;
+    const nested = scope.isRunning ? undefined : scope.cleanUps;
+    const own = this.#releaseEntry();
+    const releasing = nested ? nested.then(() => own) : own;
+    if (this.isDelayed) return deferCleanUp(releasing);
+    return awaitCleanUp(this.#entry.clock, releasing, scope);
+  }
+
+  /** Starts the crash delay, which ends with the grace period of `atMost` at the latest. A lost lock cannot be kept. */
+  onInterrupted(): void {
+    if (!this.blocksOthers) return;
+    const { crashDelayMs = 0 } = this.#entry.deps;
+    this.#keptUntil = Math.min(this.#now + crashDelayMs, this.#expiresAt + GRACE_MS);
+  }
+
+  /** Whether a crash delay runs, for which the release waits. */
+  get isDelayed(): boolean {
+    return this.#keptUntil !== undefined && this.#keptUntil > this.#now;
+  }
+
+  /** Resolves when a release that has begun is over, even if {@link release} has deferred it. */
+  async released(): Promise<void> {
+    await this.#releasing;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -300,13 +331,9 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   /** Aborts the signal to stop the work, and releases the hold when the work has ended. */
   async close(reason: LeaseholdError): Promise<void> {
-    if (this.#cancelGrace) {
-      await this.#nextEnd();
-      await this.#releasing;
-    }
-    // Do nothing if this `Hold` has already ended. If a downgrade ended it, the new shared `Hold` gets its own
-    // `close()` call.
-    if (this.#state !== 'held') return;
+    if (this.#cancelGrace) await this.#nextEnd();
+    // If a downgrade has ended this `Hold`, the new shared `Hold` gets its own `close()` call.
+    if (this.#state !== 'held') return this.released();
     // Right after a grant, `run()` may start its callback during the first wait.
     do await this.#work.stop(reason);
     while (this.#work.isRunning);
@@ -359,7 +386,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   #releaseEntry(): Promise<void> {
     this.#endGrace();
-    this.#releasing ??= this.#owner.release(this);
+    const delayMs = this.#keptUntil === undefined ? 0 : this.#keptUntil - this.#now;
+    this.#releasing ??=
+      delayMs > 0
+        ? outlastRequests(this.#entry.deps, delayMs).then(() => this.#owner.release(this))
+        : this.#owner.release(this);
     return this.#releasing;
   }
 

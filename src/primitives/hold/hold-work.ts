@@ -63,6 +63,10 @@ export class HoldWork {
     this.#end?.resolve();
   }
 
+  onInterrupted(): void {
+    this.#hold.onInterrupted();
+  }
+
   onDowngraded(reading: Hold): void {
     this.#hold = reading;
     this.#isDowngraded = true;

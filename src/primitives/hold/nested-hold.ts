@@ -96,6 +96,10 @@ export class NestedHold implements Held {
     if (this.#hold.isReleasedByCaller) await this.#hold.release();
   }
 
+  onInterrupted(): void {
+    this.#hold.onInterrupted();
+  }
+
   lose(loss = outlivedError(this.name)): void {
     this.#loss = loss;
     this.#scope.abort(loss);

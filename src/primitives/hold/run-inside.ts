@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { closed } from '../../util/errors.ts';
-import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import { Hold, type Held } from './held.ts';
 import { NestedHold } from './nested-hold.ts';
@@ -51,10 +50,9 @@ export async function runInside<T>(
   for (const { held, hold } of own) if (held === hold) hold.work.onStart();
   const scopes = own.map(({ scope }) => scope);
   const all = [...enclosingHolds(), ...own];
-  const keepLocks = (): Promise<void> | undefined => afterRejection(own);
   try {
     // The scopes capture this context for abort listeners, whose calls are then nested too.
-    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work, keepLocks));
+    const result = await enclosing.run(all, () => WorkScope.runAll(scopes, work));
     for (const { held } of own) {
       const loss = lossOf(held);
       if (loss) throw loss;
@@ -63,16 +61,6 @@ export async function runInside<T>(
   } finally {
     for (const { hold } of own) hold.work.onEnd();
   }
-}
-
-/** Keeps the locks for the crash delay if the callback has rejected after an abort. A lost lock cannot be kept. */
-function afterRejection(own: readonly EnclosingHold[]): Promise<void> | undefined {
-  // The enclosing callback of a reentrant call keeps the lock anyway, and waits if it rejects too.
-  const last = own.filter(({ held, hold }) => held === hold || !hold.work.scope.isRunning);
-  const kept = last.find(({ hold }) => hold.work.hold.blocksOthers);
-  if (!kept || !own.some(({ scope }) => scope.isAborted)) return undefined;
-  for (const { hold } of last) if (!hold.work.hasNestedRuns) hold.work.stopMonitor?.onWorkEnded();
-  return outlastRequests(kept.hold.entry.deps);
 }
 
 /** Checks the clock first, which detects a loss even if a blocked event loop has delayed the timers. */

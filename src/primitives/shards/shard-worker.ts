@@ -2,7 +2,7 @@ import { firstAbort, isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
-import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
+import type { RunCall } from '../../callbacks/clean-up.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
@@ -47,6 +47,9 @@ export interface ShardWorkerContext {
   /** Whether the work delays a handover on purpose, as a lock server does until its clients have reported. */
   readonly delaysHandover: boolean;
   readonly work: ShardWork;
+  readonly call: RunCall;
+  /** Aborts when this member leaves. No work starts after that. */
+  readonly stop: AbortSignal;
   readonly lockOf: (shard: number) => Lock;
 }
 
@@ -79,7 +82,7 @@ export class ShardWorker {
   readonly #startupDelay: AbortSignal;
   readonly #stop = new AbortController();
   #moving: AbortController | undefined;
-  #isDraining = false;
+  #hold: Hold | undefined;
   readonly #backoff: ExponentialBackoff;
 
   /** @param startupDelay - until this signal aborts, the worker takes the shard only if no other member owns it */
@@ -126,13 +129,17 @@ export class ShardWorker {
 
   /** Like {@link end}, but a wait continues until the previous owner has stopped. The work then does not start. */
   drain(reason: LeaseholdError): void {
-    this.#isDraining = true;
     if (this.isOwner) this.end(reason);
   }
 
   /** Signals the work to stop, or cancels the wait for the lock. */
   end(reason: LeaseholdError): void {
     this.#stop.abort(reason);
+  }
+
+  /** Whether the shard's lock is kept for the crash delay. */
+  get isDelayed(): boolean {
+    return this.#hold?.isDelayed ?? false;
   }
 
   get #lock(): Lock {
@@ -158,12 +165,15 @@ export class ShardWorker {
       }
     }
     this.#moving?.abort();
+    await this.#hold?.released();
   }
 
   /** Runs the work while the lock is held. Never rejects. */
   async #runWhileHeld(held: Held): Promise<void> {
-    if (this.#isDraining) return;
-    const { name, deps } = this.#context;
+    const { name, deps, call, stop } = this.#context;
+    if (held instanceof Hold) this.#hold = held;
+    if (stop.aborted) return;
+    if (held instanceof Hold) call.add(held.work.scope);
     const { shard } = this;
     const { signal, unlink } = linked([held.signal, this.#stop.signal]);
     const monitor = this.#monitorStop(held, signal);
@@ -205,9 +215,13 @@ export class ShardWorker {
     } catch (error) {
       if (signal.aborted) {
         monitor.onError(error, signal);
-        monitor.onWorkEnded();
-        if (held.valid) await outlastRequests(this.#context.deps);
         return;
+      }
+      // The work has used the signal that was passed to `run()`, so the shard only waits for its next owner.
+      const { stop } = this.#context;
+      if (stop.aborted && this.isDelayed) {
+        monitor.onError(error, stop);
+        return firstAbort(signal);
       }
       if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#backoff.reset();
       await this.#backOff(error, signal);

@@ -2,6 +2,7 @@ import { firstAbort } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { LeaseholdError, isLeaseholdError } from '../../util/errors.ts';
 import { Wakeup } from '../../util/wakeup.ts';
+import { onEnclosingStop } from '../../callbacks/clean-up.ts';
 import type { Group } from '../group/group.ts';
 import type { Member, Membership } from '../group/member.ts';
 import { assign } from './assign.ts';
@@ -88,6 +89,11 @@ export class ShardsRun {
       stop.removeEventListener('abort', this.#wakeup.wake);
       unfollow();
     }
+  }
+
+  /** Whether a shard is kept for the crash delay. */
+  get isDelayed(): boolean {
+    return [...this.#workers.values()].some(({ isDelayed }) => isDelayed);
   }
 
   async #join(stop: AbortSignal): Promise<Membership | undefined> {
@@ -203,21 +209,21 @@ export class ShardsRun {
     const timeoutMs = this.#options.hasClients
       ? HANDOVER_TIMEOUT_WITH_CLIENTS_MS
       : HANDOVER_TIMEOUT_MS;
-    const until = clock.now() + timeoutMs;
-    const cancel = clock.schedule(timeoutMs, this.#wakeup.wake);
+    const endAll = (): void => {
+      for (const worker of this.#workers.values()) worker.end(reason);
+    };
+    const cancels = [clock.schedule(timeoutMs, endAll), onEnclosingStop(clock, endAll)];
     const left = this.#membership?.leave();
     void Promise.all([left, ...leaving]).then(() => done.abort());
     let rejoined: Promise<void> | undefined;
     while (!done.signal.aborted) {
-      // Stop waiting for the next owners if no other member is left, or if the handover has timed out.
-      if (!this.#hasOtherMembers || clock.now() >= until) {
-        for (const worker of this.#workers.values()) worker.end(reason);
-      }
+      // No next owner will queue if no other member is left.
+      if (!this.#hasOtherMembers) endAll();
       if (mayCountChange && this.#workers.size > 0 && !this.#hasOtherMembers)
         rejoined ??= this.#rejoinUntil(left, done.signal);
       await this.#wakeup.wait();
     }
-    cancel();
+    for (const cancel of cancels) cancel();
     await rejoined;
   }
 

@@ -4,6 +4,7 @@ import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
+import { RunCall } from '../../callbacks/clean-up.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import { type Group, Groups } from '../group/group.ts';
 import type { Member } from '../group/member.ts';
@@ -63,7 +64,9 @@ export class Shards {
   readonly count: number;
   readonly #context: ShardsContext;
   readonly #closing: AbortSignal;
-  #running: Promise<void> | undefined;
+  #isRunning = false;
+  /** Resolves when the last run has left the group, which may be after its nested call has returned. */
+  #stopped: Promise<void> | undefined;
 
   /** @internal */
   constructor(context: ShardsContext, name: string, count: number, closing: AbortSignal) {
@@ -109,24 +112,23 @@ export class Shards {
   /** @internal Like {@link run}, with the additional options for lock servers. */
   async runAs(work: ShardWork, options: MemberOptions): Promise<void> {
     if (this.#closing.aborted) throw closed();
-    if (this.#running) {
+    if (this.#isRunning) {
       throw new LeaseholdError(
         'REENTRANT',
         `this client already runs shard set ${this.name}: use one run() at a time`,
       );
     }
-    const running = this.#run(work, options);
-    this.#running = running.catch(() => undefined);
+    this.#isRunning = true;
     try {
-      await running;
+      await this.#run(work, options);
     } finally {
-      this.#running = undefined;
+      this.#isRunning = false;
     }
   }
 
   /** @internal Resolves when the current `run()` call has ended. */
   async stopped(): Promise<void> {
-    await this.#running;
+    await this.#stopped;
   }
 
   async #run(work: ShardWork, options: MemberOptions): Promise<void> {
@@ -138,17 +140,18 @@ export class Shards {
       api,
       deps,
       work,
+      call: new RunCall(deps.clock),
+      stop,
       delaysHandover: hasClients,
       starts: new AsyncSemaphore(hasClients ? Infinity : 1, deps.clock),
       handovers: new AsyncSemaphore(MAX_HANDOVERS, deps.clock),
       lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),
     };
     const members = group(`${this.name}.members`);
-    try {
-      await new ShardsRun(context, members, this.count, options).run(stop);
-    } finally {
-      unlink();
-    }
+    const run = new ShardsRun(context, members, this.count, options);
+    const running = (this.#stopped?.then(() => run.run(stop)) ?? run.run(stop)).finally(unlink);
+    this.#stopped = running.catch(() => undefined);
+    await context.call.settle(running, stop, () => run.isDelayed);
   }
 }
 

@@ -70,7 +70,7 @@ describe.each(Object.entries(RUNS))('after close(), %s passes on', (_, run) => {
   });
 });
 
-test('a leader that rejects on a request to resign leads for 3 s more', async () => {
+test('the successor of a leader that rejects on a request to resign waits for 3 s', async () => {
   const { holder, secondsAfter } = await contest(term, rejects);
   void holder.leasehold.election('x').resign();
   expect(await secondsAfter()).toBe(3);

@@ -93,7 +93,7 @@ describe('@WhileLeading', () => {
     expect(cluster.leader('e')).toBe('b');
   });
 
-  it('keeps the term for 3 s if the method rejects on its abort', async () => {
+  it('delays the next term by 3 s if the method rejects on its abort', async () => {
     const { Consumer } = leader(async ({ signal }) => {
       await untilAborted(signal);
       signal.throwIfAborted();
@@ -102,7 +102,7 @@ describe('@WhileLeading', () => {
     await start('b', [leader().Consumer]);
     void election.resign();
     await cluster.advance('2900ms');
-    expect(cluster.leader('e')).toBe('a');
+    expect(cluster.leader('e')).toBeUndefined();
     await cluster.advance('1s');
     expect(cluster.leader('e')).toBe('b');
     expect([...warnings, ...errors]).toEqual([]);
