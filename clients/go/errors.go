@@ -25,7 +25,7 @@ var (
 	ErrUnavailable = &Error{http.StatusServiceUnavailable, "UNREACHABLE: the sidecar does not answer"}
 	// ErrInvalid means that an argument is invalid.
 	ErrInvalid = &Error{http.StatusBadRequest, "INVALID_ARGUMENT: an argument is invalid"}
-	// ErrConflict means that others use the name differently, such as with other permits.
+	// ErrConflict means that others use the name differently, such as a lock instead of a semaphore.
 	ErrConflict = &Error{http.StatusConflict, "CONFLICT: others use the name differently"}
 
 	// ErrReentrant means that the context belongs to a hold of the same lock.

@@ -84,8 +84,8 @@ func withParameter(key, value string) LockOption {
 	}
 }
 
-// Lock returns the exclusive lock with this name. Waiters get it in order of arrival, with
-// the exceptions in docs/guides/locks.md#order.
+// Lock returns the exclusive lock with this name. The callers of one sidecar get it in
+// order, and sidecars take turns: see docs/guides/locks.md#order.
 func (c *Client) Lock(name string, options ...LockOption) *Locker {
 	return &Locker{c, name, slices.Clone(options)}
 }
@@ -96,8 +96,8 @@ func (c *Client) ReadLock(name string, options ...LockOption) *Locker {
 	return c.Lock(name, append([]LockOption{withParameter("mode", "read")}, options...)...)
 }
 
-// Semaphore returns a lock for up to permits holders. All users of the name must
-// give the same number.
+// Semaphore returns a lock for up to permits holders. If users of the name give
+// different numbers, the lowest among the holders and the caller applies.
 func (c *Client) Semaphore(name string, permits int, options ...LockOption) *Locker {
 	return c.Lock(name, append([]LockOption{withParameter("permits", strconv.Itoa(permits))}, options...)...)
 }

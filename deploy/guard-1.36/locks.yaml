@@ -205,13 +205,6 @@ spec:
       expression: >-
         authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace) .name(oldObject == null
         ? request.name : oldObject.metadata.name).check('settle').allowed()
-    - name: aligned
-      expression: |-
-        variables.changed.filter(key, variables.before[key].contains(' pod=') && variables.after[key].size() <= 768
-          && variables.after[key].matches(' permits=[1-9][0-9]{0,6} of=[1-9][0-9]{0,6}$')
-          && variables.after[key].split(' permits=').size() == 2
-          && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
-            == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
     - name: jobFields
       expression: >-
         variables.update && variables.entered.size() > 0 && variables.after[variables.entered[0]].contains(' job=') ? ['
@@ -245,20 +238,15 @@ spec:
       expression: >-
         variables.company.all(text, text.contains(' mode=permit ') && text.split(' weight=').size() == 2 && text.split('
         of=').size() == 2 && text.matches(' weight=[1-9][0-9]{0,6} ') && text.matches(' of=[1-9][0-9]{0,6} '))
-    - name: of
-      expression: "variables.company.size() > 0 && variables.permits ? variables.company[0].split(' of=')[1].split(' ')[0] : ''"
     - name: resized
       expression: variables.before[?'leasehold.dev/permits'].orValue('')
     - name: limit
       expression: >-
-        variables.of == '' ? 0 : variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=' +
-        variables.of + '$') && int(variables.of) <= 1000000 ? int(variables.resized.split(' ')[0].substring(6)) :
-        int(variables.of)
-    - name: equivalentOf
-      expression: >-
-        ' of=' + (variables.resized.matches('^limit=[0-9]{1,7} stated=([1-9][0-9]{0,5}|1000000)$') && int(variables.of)
-        <= 1000000 && int(variables.resized.split(' ')[0].substring(6)) == int(variables.of) ?
-        variables.resized.split('=')[2] : string(variables.limit)) + ' '
+        variables.company.size() == 0 || !variables.permits ? 0 :
+        [variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=([1-9][0-9]{0,5}|1000000)$') ?
+        [int(variables.resized.split('=')[2]), int(variables.resized.split(' ')[0].substring(6))] : [0, 0]].map(resize,
+        variables.company.map(text, int(text.split(' of=')[1].split(' ')[0])).map(of, of == resize[0] ? resize[1] :
+        of).min())[0]
     - name: stamps
       expression: >-
         object.metadata.?managedFields.orValue([]).filter(entry,
@@ -385,8 +373,8 @@ spec:
         'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove
         queue entries of its own'
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in
-        variables.aligned || (' ' + variables.before[key] + ' ').contains(variables.mark))
+        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || (' ' +
+        variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue annotation may be changed only by the waiter that it belongs to'
     - expression: >-
@@ -437,11 +425,11 @@ spec:
       message: 'leasehold-guard/order: waiters must get the lock in queue order (the field seen= of their annotations)'
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/') || key in
-        variables.downgraded || key in variables.aligned || ([(' ' + variables.before[key] + '
-        ').contains(variables.mark) ? 'data=' : 'fence='].all(free, variables.before[key].split(' ').filter(field,
-        !field.startsWith('fence=') && !field.startsWith(free)) == variables.after[key].split(' ').filter(field,
-        !field.startsWith('fence=') && !field.startsWith(free))) && variables.after[key].size() <=
-        (variables.before[key].contains(' pod=') ? 768 : 700) && variables.after[key].split(' data=').size() <= 2))
+        variables.downgraded || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' :
+        'fence='].all(free, variables.before[key].split(' ').filter(field, !field.startsWith('fence=') &&
+        !field.startsWith(free)) == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') &&
+        !field.startsWith(free))) && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 :
+        700) && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
       message: 'leasehold-guard/holder: the fields session=, uid=, mode= and principal= of a holder annotation must not change'
     - expression: >-
@@ -454,13 +442,11 @@ spec:
       message: 'leasehold-guard/holder: only the holder itself may change its lock mode, and only from exclusive to shared'
     - expression: >-
         variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split('
-        mode=').size() == 2) && (variables.company.all(text, text.contains(' mode=shared ')) || (variables.permits &&
-        variables.company.all(text, text.contains(' of=' + variables.of + ' ') ||
-        text.contains(variables.equivalentOf)))))
+        mode=').size() == 2) && (variables.company.all(text, text.contains(' mode=shared ')) || variables.permits))
       reason: Forbidden
       message: >-
         leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a
-        semaphore with the same limit
+        semaphore
     - expression: >-
         variables.company.size() == 0 || !variables.company.exists(text, text.contains(' mode=permit ')) ||
         (variables.permits && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <=

@@ -4,7 +4,7 @@ import { isPermits } from '../protocol/permits.ts';
 
 export const PERMITS_EXIT_CODE: ExitCodeHelp = [
   '70',
-  'others use the lock with different --permits, the API server has sent an unexpected response, or leasehold itself failed',
+  'a holder has a limit above --permits, only one side uses permits, the API server has sent an unexpected response, or leasehold itself failed',
 ];
 
 /** Parses the value of `--permits`. */

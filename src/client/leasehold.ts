@@ -114,8 +114,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/locks.md#change-the-number` shows
-   * how to change it.
+   * Returns the semaphore with this name. If processes pass different numbers of permits, the lowest among the
+   * holders and the caller applies. See `docs/guides/locks.md#change-the-number`.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
     const { permits } = options;
@@ -217,6 +217,12 @@ export class Leasehold implements AsyncDisposable {
       this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed), maxDelayMs);
     }
     return this.#core.close(cause);
+  }
+
+  /** @internal Like {@link semaphore}, but a call fails rather than lower the limit of a live holder. */
+  semaphoreOfCommand(name: string, { permits, lockDelay }: SemaphoreOptions): Semaphore {
+    const delay = lockDelaySeconds(lockDelay);
+    return this.#proxy.wrap(this.#core.locks.semaphore(name, permits, delay, true));
   }
 
   /** @internal Explains a running wait for this lock, or a try that has just failed. Sends no request. */

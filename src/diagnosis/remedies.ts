@@ -1,3 +1,4 @@
+import type { Entry } from '../protocol/entry.ts';
 import type { Reservation } from '../protocol/reservation.ts';
 import type { ProcessHolder } from './holder/holder.ts';
 import { processName } from './holder/name.ts';
@@ -28,4 +29,15 @@ export function unreserveCommand(
   namespace: string,
 ): Command {
   return ['leasehold', 'unreserve', lock, '--owner', owner, '-n', namespace];
+}
+
+/** Changes the limit of this entry. It names the entry's number, because other users of the semaphore may state another. */
+export function resizeCommand(
+  lease: string,
+  namespace: string,
+  permits: number,
+  { of = 1 }: Pick<Entry, 'of'>,
+): Command {
+  const flags = ['--permits', String(permits), '--stated', String(of)];
+  return ['leasehold', 'resize', lease, ...flags, '-n', namespace];
 }

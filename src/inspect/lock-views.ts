@@ -76,7 +76,7 @@ export interface WaiterView extends EntryView {
 
 interface PermitsView {
   readonly held: number;
-  /** The current number of permits. After a resize to fewer permits, `held` may exceed this limit. */
+  /** The lowest limit among the holders. After a resize to fewer permits, `held` may exceed this limit. */
   readonly limit: number;
   readonly stated: number;
   readonly resized: boolean;

@@ -4,7 +4,8 @@ import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts
 import { editedReservation, type Hold } from '../protocol/edited-reservation.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { isMember, metadataOf } from '../protocol/metadata.ts';
-import { isPausedFor, limitOf, weightOf } from '../protocol/mode.ts';
+import { limitFor, limitOf, strictestOf, weightOf } from '../protocol/mode.ts';
+import { isLockPaused } from '../protocol/permits.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import type {
   ElectionFacts,
@@ -451,15 +452,14 @@ function modeOf({ holders, queue, resized }: LockFacts): string | null {
 function permitsOf(facts: LockFacts): LockView['permits'] {
   if (modeOf(facts) !== 'permit') return null;
   const { holders, queue, resized, served } = facts;
-  const first = holders[0] ?? queue[0];
-  const isPaused = first !== undefined && isPausedFor(first, resized);
-  const stated = first?.of ?? resized?.stated;
+  const strictest = strictestOf(holders, resized) ?? queue[0];
+  const stated = strictest?.of ?? resized?.stated;
   if (stated === undefined) return null;
   return {
     held: served?.weight ?? weightOf(holders),
-    limit: isPaused ? 0 : limitOf({ of: stated }, resized),
+    limit: strictest ? limitOf(strictest, resized) : limitFor(stated, resized),
     stated,
-    resized: isPaused || resized?.stated === stated,
+    resized: isLockPaused(resized) || resized?.stated === stated,
   };
 }
 

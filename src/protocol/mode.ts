@@ -1,6 +1,6 @@
 import { FORMAT_VERSION, type Entry } from './entry.ts';
 import { isLockPaused, type PermitsOverride } from './permits.ts';
-import { podOfEntry, statedPermits } from './pod-lock/entry.ts';
+import { statedPermits } from './pod-lock/entry.ts';
 
 /** How an entry holds a lock. Unknown modes count as exclusive. */
 export type Mode = 'exclusive' | 'shared' | 'permit';
@@ -12,61 +12,41 @@ export function mayHoldBeside(
   resized: PermitsOverride | undefined,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;
-  if (isPausedFor(entry, resized)) return false;
+  if (isLockPaused(resized)) return false;
   const isAlike = (other: Entry): boolean =>
-    other.version <= FORMAT_VERSION &&
-    other.mode === entry.mode &&
-    hasSameLimit(other, entry, resized);
+    other.version <= FORMAT_VERSION && other.mode === entry.mode;
   if (entry.mode === 'shared') return holders.every(isAlike);
   if (entry.mode !== 'permit') return holders.length === 0;
-  if (exceedsOwnLimit([...holders, entry], resized)) return false;
-  return holders.every(isAlike) && weightOf([...holders, entry]) <= limitOf(entry, resized);
+  const all = [...holders, entry];
+  const weight = weightOf(all);
+  return holders.every(isAlike) && all.every((one) => weight <= limitOf(one, resized));
 }
 
-/** A resize applies to one stated number. So a Pod whose `of` was lowered may allow fewer holders than its `of` does. */
-function exceedsOwnLimit(entries: readonly Entry[], resized: PermitsOverride | undefined): boolean {
-  if (!resized) return false;
-  const weight = weightOf(entries);
-  return entries.some(
-    (one) => podOfEntry(one) && weight > limitOf({ of: statedPermits(one) }, resized),
-  );
-}
-
-/**
- * Whether a pause keeps this entry from getting the lock. Only a process that states another number of permits is
- * exempt, so that a drained semaphore can be replaced by a rollout with a new number.
- */
-export function isPausedFor(entry: Entry, resized: PermitsOverride | undefined): boolean {
-  if (!isLockPaused(resized)) return false;
-  return entry.mode !== 'permit' || entry.of === resized?.stated || podOfEntry(entry) !== undefined;
-}
-
-/**
- * Whether the caller's settings conflict with an existing entry of the lock. They conflict if only one side uses the
- * lock as a semaphore, or if their limits differ.
- */
-export function contradicts(
-  wanted: { readonly mode: Mode; readonly of?: number | undefined },
-  entry: Entry,
-  resized: PermitsOverride | undefined,
-): boolean {
+/** Whether only one of the caller and the entry uses the lock as a semaphore. */
+export function contradicts(wanted: { readonly mode: Mode }, entry: Entry): boolean {
   if (entry.version > FORMAT_VERSION) return false;
-  if (wanted.mode !== 'permit' && entry.mode !== 'permit') return false;
-  return entry.mode !== wanted.mode || !hasSameLimit(entry, { of: wanted.of }, resized);
+  return (wanted.mode === 'permit') !== (entry.mode === 'permit');
 }
 
-/** After a resize, the old and the new number of permits mean the same limit, so a rollout can mix them. */
-export function hasSameLimit(
-  a: Pick<Entry, 'of'>,
-  b: Pick<Entry, 'of'>,
+/** How many permits may be in use for a caller that states this number, after a resize or a pause. */
+export function limitFor(stated: number | undefined, resized: PermitsOverride | undefined): number {
+  const applies = resized && (isLockPaused(resized) || resized.stated === stated);
+  return applies ? resized.limit : (stated ?? 0);
+}
+
+/** How many permits may be in use while this entry holds. A stored entry of a Pod may have two numbers, which both apply. */
+export function limitOf(entry: Entry, resized: PermitsOverride | undefined): number {
+  return Math.min(limitFor(entry.of, resized), limitFor(statedPermits(entry), resized));
+}
+
+/** The first of the entries with the lowest limit. Undefined if none belongs to a semaphore. */
+export function strictestOf<One extends Entry>(
+  entries: readonly One[],
   resized: PermitsOverride | undefined,
-): boolean {
-  return limitOf(a, resized) === limitOf(b, resized);
-}
-
-/** The effective number of permits for this entry, taking a resize into account. */
-export function limitOf({ of }: Pick<Entry, 'of'>, resized: PermitsOverride | undefined): number {
-  return resized && resized.stated === of ? resized.limit : (of ?? 0);
+): One | undefined {
+  return entries
+    .filter(({ mode }) => mode === 'permit')
+    .toSorted((a, b) => limitOf(a, resized) - limitOf(b, resized))[0];
 }
 
 export function weightOf(entries: readonly Entry[]): number {

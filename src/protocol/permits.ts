@@ -2,8 +2,8 @@
 export interface PermitsOverride {
   readonly limit: number;
   /**
-   * The number of permits that the programs are configured with. The override applies only to programs that use this
-   * number.
+   * The number of permits that the programs are configured with. A resize applies only to programs that use this
+   * number, but a pause applies to all.
    */
   readonly stated: number;
 }

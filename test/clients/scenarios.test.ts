@@ -163,10 +163,21 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const semaphore = { name: unique('semaphore'), permits: 2 };
     const [first] = [await acquire(semaphore), await acquire(semaphore)];
     expect(await isFree(semaphore)).toBe(false);
-    const other = await driver.call('try', { h: unique('h'), ...semaphore, permits: 3 });
-    expect(other).toMatchObject({ outcome: 'conflict' });
     await driver.ok('release', { h: first.h });
     await acquire(semaphore);
+  });
+
+  it('a semaphore keeps the lowest limit among its holders and the caller', async () => {
+    const name = unique('semaphore');
+    await acquire({ name, permits: 4 });
+    expect(await isFree({ name, permits: 1 })).toBe(false);
+    const strict = await acquire({ name, permits: 2 });
+    expect(await isFree({ name, permits: 4 })).toBe(false);
+    await driver.ok('release', { h: strict.h });
+    await acquire({ name, permits: 4 });
+    await acquire({ name, permits: 3 });
+    const lock = await driver.call('try', { h: unique('h'), name });
+    expect(lock).toMatchObject({ outcome: 'conflict' });
   });
 
   it('a lock on a lock server is independent of a same-named lock that is stored in a Lease', async () => {

@@ -30,6 +30,8 @@ export const BREAKS: readonly Break[] = [
   // Jobs
 
   // Semaphores
+  { step: 'Different numbers of permits share a semaphore.' },
+  { step: 'A pause stops all callers.' },
 
   // The sidecar and its clients
   { step: 'A Python leader must not return without a check of its term.' },

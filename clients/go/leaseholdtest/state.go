@@ -78,8 +78,8 @@ func (f *Fake) enqueue(c *claim) *rejection {
 	}
 	r := c.resource
 	for _, other := range slices.Concat(r.holders, r.queue) {
-		if other.permits != c.permits {
-			message := fmt.Sprintf("%s is in use with %d permits, not %d", r.name, other.permits, c.permits)
+		if (other.permits > 0) != (c.permits > 0) {
+			message := fmt.Sprintf("%s cannot be both a lock and a semaphore", r.name)
 			return &rejection{http.StatusConflict, "PERMITS_DISAGREE", message}
 		}
 	}
@@ -99,12 +99,20 @@ func (f *Fake) enqueue(c *claim) *rejection {
 	return nil
 }
 
+// limit returns the lowest number of permits among the holders and a caller.
+func (r *resource) limit(permits int) int {
+	for _, holder := range r.holders {
+		permits = min(permits, holder.permits)
+	}
+	return permits
+}
+
 // grant admits waiters in order of arrival.
 func (f *Fake) grant(r *resource) {
 	for len(r.queue) > 0 {
 		c := r.queue[0]
 		shares := len(r.holders) > 0 && c.shared && r.holders[0].shared
-		if !shares && len(r.holders) >= max(c.permits, 1) {
+		if !shares && len(r.holders) >= max(r.limit(c.permits), 1) {
 			return
 		}
 		r.queue, r.holders = r.queue[1:], append(r.holders, c)

@@ -30,7 +30,7 @@ class Unavailable(LeaseholdError):
 
 
 class Conflict(LeaseholdError):
-    """Other programs use the name differently, for example with another number of permits."""
+    """Other programs use the name differently, for example as a lock instead of a semaphore."""
 
 
 class ReentrantError(LeaseholdError):

@@ -175,8 +175,8 @@ class FakeSidecar:
 
     def _enqueue(self, record: _Record, claim: _Claim) -> _Claim:
         options = claim.options
-        if any(other.options.permits != options.permits for other in record.holders):
-            message = f"the holders of {record.name!r} state another number of permits"
+        if any(bool(other.options.permits) != bool(options.permits) for other in record.holders):
+            message = f"{record.name!r} cannot be both a lock and a semaphore"
             raise Conflict("PERMITS_DISAGREE", message, 409)
         if self._is_full():
             message = f"the sidecar already holds or awaits {MAX_CLAIMS} locks, which is its limit"
@@ -266,7 +266,7 @@ class FakeSidecar:
 def _fits(record: _Record, wanted: Options) -> bool:
     taken = [claim.options for claim in record.holders] + [dead for dead, _ in record.delayed]
     if wanted.permits is not None:
-        return len(taken) < wanted.permits and all(other.permits for other in taken)
+        return all(len(taken) < (one.permits or 0) for one in [wanted, *taken])
     return all(wanted.shared and other.shared for other in taken)
 
 
@@ -288,7 +288,7 @@ def _grant(record: _Record, claim: _Claim, started: float) -> Json:
 def _status(record: _Record) -> Json:
     held = bool(record.holders)
     states = {"locks": ("free", "held"), "elections": ("free", "led"), "jobs": ("idle", "running")}
-    limit = record.holders[0].options.permits if held else None
+    limit = min((claim.options.permits or 0 for claim in record.holders), default=0)
     return {
         "name": record.name,
         "held": held,

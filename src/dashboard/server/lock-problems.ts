@@ -23,6 +23,7 @@ const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
   'lock-paused': 'paused',
   'lock-terminating': 'blocked',
   'too-few-permits': 'no permits',
+  'lower-limit': 'lower limit',
   'held-long': 'held long',
   reserved: 'reserved',
   'left-behind': 'left behind',
@@ -42,7 +43,7 @@ export function presentLockProblem(
   const state = LOCK_STATES[kind];
   if (kind === 'holder-unreadable') return { state, ...unreadable(view, damage) };
   const holder = view.holders.find(({ attempt }) => attempt === entry?.id);
-  if (!holder || kind === 'reserved') return { state };
+  if (!holder || kind === 'reserved' || kind === 'lower-limit') return { state };
   if (kind === 'held-long') return { state, ...heldLong(view, holder) };
   const revokes = remedy.some(({ command }) => command?.[1] === 'revoke');
   return {

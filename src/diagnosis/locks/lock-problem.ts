@@ -13,6 +13,7 @@ export type LockProblemKind =
   | 'lock-paused'
   | 'lock-terminating'
   | 'too-few-permits'
+  | 'lower-limit'
   | 'held-long'
   | 'reserved'
   | 'left-behind'

@@ -1,10 +1,10 @@
-import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
+import { limitOf, mayHoldBeside, strictestOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { endReservation, holderRemedy } from '../holder/remedy.ts';
-import { durationText, listed } from '../../util/text.ts';
+import { counted, durationText, listed } from '../../util/text.ts';
 import type { Remedy, RemedyStep } from '../problem.ts';
-import { revokeSession, stopProcess } from '../remedies.ts';
+import { resizeCommand, revokeSession, stopProcess } from '../remedies.ts';
 import { removeWaiter, type LockProblem } from './lock-problem.ts';
 import {
   mayBeAlive,
@@ -29,17 +29,20 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
   // `pod-locks` warns about Pods that the operator does not admit.
   const isLate = next !== undefined && !podOfEntry(next) && now - since > REACTION_MS;
   const base = { severity: isLate ? 'warning' : 'info', since } as const;
-  if (next ? isPausedFor(next, resized) : isLockPaused(resized))
-    return { ...base, ...paused(lock) };
+  if (isLockPaused(resized)) return { ...base, ...paused(lock) };
   if (!first) return undefined;
   if (next?.mode === 'permit' && next.weight > limitOf(next, resized)) {
     return { ...base, ...tooFewPermits(lock, next) };
   }
+  // A lock server lists only some of the holders.
+  const isHeld = next && (lock.server !== undefined || !mayHoldBeside(holders, next, resized));
+  // A lower limit also slows a queue that moves.
+  const limited = isHeld ? lowerLimit(lock, next) : undefined;
+  if (limited) return { ...limited, severity: 'info', since };
   if (now - since < SHORT_WAIT_MS) return undefined;
   const stalled = `the queue of lock ${lock.name} has not moved for ${durationText((now - since) / 1_000)}`;
   const [oldest] = holders.toSorted((a, b) => (a.since ?? now) - (b.since ?? now));
-  // A lock server lists only some of the holders.
-  if (next && oldest && (lock.server !== undefined || !mayHoldBeside(holders, next, resized))) {
+  if (oldest && isHeld) {
     // `reservationNotes` explains this wait.
     if (oldest.holder.kind === 'reservation') return undefined;
     const names = holders.map((holder) => ownerName(holder, lock));
@@ -89,7 +92,7 @@ function paused(lock: ObservedLock): Omit<LockProblem, 'severity'> {
 
 function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProblem, 'severity'> {
   const { name, lease, namespace, resized } = lock;
-  const stated = String(Math.max(entry.weight, entry.of ?? 0));
+  const permits = Math.max(entry.weight, entry.of ?? 0);
   return {
     kind: 'too-few-permits',
     entry,
@@ -97,8 +100,40 @@ function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProbl
     remedy: [
       {
         text: 'to raise the number of permits',
-        command: ['leasehold', 'resize', lease, '--permits', stated, '-n', namespace],
+        command: resizeCommand(lease, namespace, permits, entry),
       },
+    ],
+  };
+}
+
+/** Names the holder or next waiter whose limit is below that of the others. */
+function lowerLimit(
+  lock: ObservedLock,
+  next: ObservedEntry,
+): Omit<LockProblem, 'severity'> | undefined {
+  const { name, lease, namespace, holders, queue, resized, server } = lock;
+  const entry = strictestOf([...holders, next], resized);
+  if (!entry || [...holders, next].some(({ mode }) => mode !== 'permit')) return undefined;
+  const isHolder = entry !== next;
+  const others = [...queue.filter(mayBeAlive), ...(isHolder ? [] : holders)];
+  const lowest = limitOf(entry, resized);
+  const highest = Math.max(...others.map((other) => limitOf(other, resized)));
+  if (highest <= lowest) return undefined;
+  const who = ownerName(entry, lock);
+  const override = {
+    text: 'if that number is outdated, override it',
+    command: resizeCommand(lease, namespace, highest, entry),
+  };
+  // A second resize would cancel the first.
+  const mayResize = server === undefined && (!resized || resized.stated === entry.of);
+  return {
+    kind: 'lower-limit',
+    entry,
+    cause: `lock ${name} is limited to ${counted(lowest, 'permit')} by its ${isHolder ? 'holder' : 'next waiter'} ${who}, although others allow ${String(highest)}, and ${waitingText(lock)}`,
+    remedy: [
+      { text: `the limit ends when ${who} has left, so no action is needed during a rollout` },
+      ...(mayResize ? [override] : []),
+      ...(isHolder ? holderRemedy(entry, lock) : []),
     ],
   };
 }

@@ -1,19 +1,17 @@
 import type { Entry } from '../../protocol/entry.ts';
-import { contradicts, hasSameLimit, limitOf, weightOf } from '../../protocol/mode.ts';
+import { contradicts } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { freePlaces } from '../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import { lockingPod, type WaitingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
-import { waitReason } from '../../protocol/pod-lock/wait-reason.ts';
+import { hasRoomFor, waitReason } from '../../protocol/pod-lock/wait-reason.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
 import { notProcessed, replacePod, showEvents } from './remedies.ts';
 
 /** Another controller's gate is reported after this time. Shorter waits for a quota are normal. */
 const OTHER_GATE_MS = 300_000;
-const USE_LOWER_NUMBER =
-  'use the lower number of permits in all Pods and programs that share this lock';
 const TAKE_ALL_PERMITS =
   'run the work that has no permits in a program that takes all permits of the semaphore, or take the lock by the Pod label on both sides. With a single permit, that work would no longer run alone';
 
@@ -72,36 +70,20 @@ function otherGate(
 
 function disagreement(lock: PodLockState): PodLockProblem | undefined {
   const { namespace, name, waiting } = lock;
-  const entries = entriesOf(lock);
-  const isAligned = canAlignPermits(lock);
   const permits = (of: number | undefined): string =>
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
   // Pods of different modes take turns by design, such as backups with permits and an exclusive prune.
-  const disagrees = ({ request }: WaitingPod, entry: Entry): boolean =>
-    contradicts(request, entry, lock.record?.resized) &&
-    (!podOfEntry(entry) || (request.mode === entry.mode && !isAligned));
-  const keyOf = (entry: Entry): string =>
-    `${podOfEntry(entry) ? 'pod' : 'process'} ${permits(entry.of)}`;
+  const processes = entriesOf(lock).filter((entry) => !podOfEntry(entry));
   // The holders come first. So the report names a waiter that disagrees with the holders, if there is one.
-  for (const entry of new Map(entries.map((one) => [keyOf(one), one])).values()) {
-    const pod = waiting.find((one) => disagrees(one, entry));
+  for (const entry of new Map(processes.map((one) => [one.mode, one])).values()) {
+    const pod = waiting.find(({ request }) => contradicts(request, entry));
     if (!pod) continue;
-    const other = podOfEntry(entry);
-    const owner = other ? podText(other, namespace) : `session ${entry.session}`;
-    const text = pod.request.mode === entry.mode ? USE_LOWER_NUMBER : TAKE_ALL_PERMITS;
     return podProblem('permits-disagree', pod, {
-      cause: `${podText(pod, namespace)} is configured with ${permits(pod.request.of)} for lock ${name}, but ${owner} with ${permits(entry.of)}, so they cannot hold it together`,
-      remedy: [{ text }, replacePod(pod)],
+      cause: `${podText(pod, namespace)} is configured with ${permits(pod.request.of)} for lock ${name}, but session ${entry.session} with ${permits(entry.of)}, so they cannot hold it together`,
+      remedy: [{ text: TAKE_ALL_PERMITS }, replacePod(pod)],
     });
   }
   return undefined;
-}
-
-/** Whether the operator lets Pods share the lock at their lowest number. A process prevents that. */
-function canAlignPermits(lock: PodLockState): boolean {
-  return entriesOf(lock)
-    .filter(({ mode }) => mode === 'permit')
-    .every(podOfEntry);
 }
 
 /** The first in the queue is a Pod, and no holder excludes it. */
@@ -133,16 +115,8 @@ function notQueued(lock: PodLockState, now: number): PodLockProblem | undefined 
   if (!pod || now - pod.createdAt < REACTION_MS) return undefined;
   const others = entriesOf(lock).flatMap((entry) => podOfEntry(entry) ?? []);
   const isOvertaken = others.some(({ uid }) => (lock.findPod(uid)?.createdAt ?? 0) > pod.createdAt);
-  if (others.length > 0 && !isOvertaken && !couldShare(lock, pod)) return undefined;
+  const couldShare = hasRoomFor(pod.request, entriesOf(lock), record?.resized);
+  if (others.length > 0 && !isOvertaken && !couldShare) return undefined;
   const cause = `${podText(pod, namespace)} is gated, but is not in the queue of lock ${name}`;
   return notProcessed(pod, cause);
-}
-
-function couldShare(lock: PodLockState, { request }: WaitingPod): boolean {
-  const entries = entriesOf(lock);
-  const resized = lock.record?.resized;
-  const isAlike = (entry: Entry): boolean =>
-    entry.mode === request.mode && hasSameLimit(entry, request, resized);
-  if (!entries.every(isAlike)) return false;
-  return request.mode === 'shared' || weightOf(entries) < limitOf(request, resized);
 }

@@ -2,7 +2,7 @@ import type { Mode } from '../../protocol/mode.ts';
 import type { Held, Hold } from '../../primitives/hold/held.ts';
 import { ProcessHold, type LossReport } from '../../primitives/hold/process-hold.ts';
 import type { Caller } from '../../primitives/hold/backend.ts';
-import type { WireClaim } from '../server/messages.ts';
+import type { LowerLimit, WireClaim } from '../server/messages.ts';
 import { fenceOf } from '../server/queries.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { PartitionClient } from './partition-client.ts';
@@ -37,6 +37,8 @@ export class LockAttempt extends ProcessHold {
   isSent = false;
   /** Whether the server queued the request instead of granting it immediately. */
   hasQueued = false;
+  /** The lower limit that was ahead of the request when the server queued it. */
+  stricter: LowerLimit | undefined;
   /**
    * `epoch` and `counter` together are a holder's fencing token, or a waiter's ticket (its order in the queue). Both
    * are 0 until the server assigns them.

@@ -1,5 +1,6 @@
 import type { Clock } from '../../util/clock.ts';
 import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/errors.ts';
+import { counted } from '../../util/text.ts';
 import { describeLocalHold } from '../../primitives/hold/process-hold.ts';
 import type { Held, Hold } from '../../primitives/hold/held.ts';
 import type { Caller, CancelWait } from '../../primitives/hold/backend.ts';
@@ -136,7 +137,11 @@ export class PartitionClient {
   /** Describes the holder of a lock, for error messages. Servers do not report which other process holds it. */
   heldBy(lock: string): string {
     const own = [...this.#inState('holds')].find(({ name }) => name === lock);
-    return own?.hold ? describeLocalHold(own.hold) : 'another process holds the lock';
+    const held = own?.hold ? describeLocalHold(own.hold) : 'another process holds the lock';
+    const limited = [...this.#inState('waits')].find((one) => one.name === lock && one.stricter);
+    if (!limited?.stricter) return held;
+    const [session, limit] = limited.stricter;
+    return `${held}; when the wait began, session ${session} limited it to ${counted(limit, 'permit')}`;
   }
 
   /** Whether the server has responded to a request for this lock, by queuing or granting it. */
@@ -225,8 +230,9 @@ export class PartitionClient {
         else this.connection?.send(['free', this.number, message.id]);
         break;
       case 'queued':
-        if (attempt?.state === 'waits')
-          this.#onQueued(attempt, message.epoch, message.counter, message.before);
+        if (attempt?.state !== 'waits') break;
+        attempt.stricter = message.stricter;
+        this.#onQueued(attempt, message.epoch, message.counter, message.before);
         break;
       case 'taken':
         if (attempt?.state === 'waits') {

@@ -1,5 +1,11 @@
 import type { Mode } from '../../protocol/mode.ts';
-import { readFromClient, type AdminQuery, type FromServer, type WireClaim } from './messages.ts';
+import {
+  readFromClient,
+  type AdminQuery,
+  type FromServer,
+  type LowerLimit,
+  type WireClaim,
+} from './messages.ts';
 
 /** Decodes the arrays of `messages.ts`, which documents their fields. No other receiver reads a field by position. */
 
@@ -57,7 +63,13 @@ export type ClientMessage = Readonly<
 export type PartitionResponse = Readonly<
   | { kind: 'ok'; partition: number; epoch: number; lost: readonly number[] }
   | ({ kind: 'got'; partition: number; id: number } & Ticket)
-  | ({ kind: 'queued'; partition: number; id: number; before: number } & Ticket)
+  | ({
+      kind: 'queued';
+      partition: number;
+      id: number;
+      before: number;
+      stricter: LowerLimit | undefined;
+    } & Ticket)
   | { kind: 'taken' | 'freed'; partition: number; id: number }
   | { kind: 'no'; partition: number; id: number; code: string; reason: string }
   | { kind: 'lost' | 'wanted'; partition: number; id: number; reason: string }
@@ -139,6 +151,7 @@ export function decodeFromServer(line: string): ServerMessage | undefined {
         epoch: wire[3],
         counter: wire[4],
         before: wire[5],
+        stricter: wire[6],
       };
     case 'no':
       return { kind, partition: wire[1], id: wire[2], code: wire[3], reason: wire[4] };

@@ -38,14 +38,28 @@ export function mayHold(
 ): boolean {
   const [first] = holders;
   if (!first) return true;
-  if (mode === 'exclusive' || first.mode !== mode || first.of !== of) return false;
+  if (mode === 'exclusive' || first.mode !== mode) return false;
   if (mode === 'shared') return true;
-  return holders.reduce((sum, other) => sum + other.weight, weight) <= of;
+  const used = holders.reduce((sum, other) => sum + other.weight, weight);
+  return used <= of && holders.every((other) => used <= other.of);
 }
 
-export function permitsDisagree(other: Entry, mode: Mode, of: number): boolean {
-  if (mode !== 'permit' && other.mode !== 'permit') return false;
-  return other.mode !== mode || other.of !== of;
+/** The holder or earlier waiter with the lowest limit, if that is below the waiter's own. */
+export function stricterThan(waiter: Entry): Entry | undefined {
+  if (waiter.mode !== 'permit') return undefined;
+  let strictest = waiter;
+  for (const entries of [waiter.lock.holders, waiter.lock.queue]) {
+    for (const other of entries) {
+      if (other === waiter) break;
+      if (other.of < strictest.of) strictest = other;
+    }
+  }
+  return strictest === waiter ? undefined : strictest;
+}
+
+/** Whether only one of the entry and the request uses the name as a semaphore. */
+export function permitsDisagree(other: Entry, mode: Mode): boolean {
+  return (mode === 'permit') !== (other.mode === 'permit');
 }
 
 export function disagreement(other: Entry, mode: Mode, of: number): string {

@@ -68,6 +68,9 @@ export type FromClient =
   | readonly ['question', number: number, question: AdminQuery]
   | readonly ['bye'];
 
+/** A holder or earlier waiter of a semaphore whose limit is below that of a request. Only messages for users show it. */
+export type LowerLimit = readonly [session: string, limit: number];
+
 /** A message from a partition to one of its clients. */
 export type FromPartition =
   /**
@@ -83,6 +86,7 @@ export type FromPartition =
       epoch: number,
       counter: number,
       before: number,
+      stricter?: LowerLimit,
     ]
   | readonly ['taken' | 'freed', partition: number, id: number]
   | readonly ['no', partition: number, id: number, code: string, message: string]

@@ -4,6 +4,7 @@ import {
   disagreement,
   isBefore,
   mayHold,
+  stricterThan,
   type Entry,
   type LockState,
 } from './lock-state.ts';
@@ -211,7 +212,7 @@ export class Partition {
       this.#options.send(client, ['no', this.number, id, code, message]);
       this.#grantWaiters(lock);
     };
-    if (other && permitsDisagree(other, mode, of)) {
+    if (other && permitsDisagree(other, mode)) {
       reject('PERMITS_DISAGREE', disagreement(other, mode, of));
       return;
     }
@@ -482,6 +483,8 @@ export class Partition {
   #sendPosition(entry: Entry): void {
     const { client, id, epoch, counter, lock } = entry;
     const before = lock.queue.indexOf(entry);
-    this.#options.send(client, ['queued', this.number, id, epoch, counter, before]);
+    const queued = ['queued', this.number, id, epoch, counter, before] as const;
+    const stricter = stricterThan(entry);
+    this.#options.send(client, stricter ? [...queued, [stricter.client, stricter.of]] : queued);
   }
 }

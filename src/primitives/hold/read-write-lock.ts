@@ -7,8 +7,7 @@ import type { Lock } from './lock.ts';
  * A lock that one process can hold for writing, or many at the same time for reading. Create it with
  * {@link Leasehold.readWriteLock}.
  *
- * Processes get it in the order of arrival, so writers do not starve. For exceptions to the order, see
- * `docs/guides/locks.md#order`.
+ * Processes take turns, so writers do not starve. See `docs/guides/locks.md#order`.
  *
  * A reader cannot become a writer: acquiring `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring
  * `read` inside `write.run()`.

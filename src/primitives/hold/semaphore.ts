@@ -10,15 +10,14 @@ import { runInside } from './run-inside.ts';
 import { tryHold, untilHeld } from './until-held.ts';
 
 /**
- * A number of permits that all processes share. They are granted in the order of arrival: small requests do not
- * overtake a large one. Create it with {@link Leasehold.semaphore}. For exceptions to the order, see
- * `docs/guides/locks.md#order`.
+ * A number of permits that all processes share. The calls of one process get them in order, and processes take turns.
+ * Small requests do not overtake a large one. Create it with {@link Leasehold.semaphore}. See `docs/guides/locks.md#order`.
  */
 export class Semaphore {
   readonly name: string;
   /**
-   * The total number of permits, as passed to `semaphore()`. All programs that use the semaphore must declare the same
-   * number.
+   * The total number of permits, as passed to `semaphore()`. A grant must also fit the numbers of all current
+   * holders.
    */
   readonly permits: number;
   readonly #resize: (permits: number) => Promise<void>;
@@ -93,7 +92,7 @@ export class Semaphore {
 
   /**
    * Changes the number of permits. The change applies to all programs that passed the same `permits` option to
-   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/guides/locks.md#change-the-number`.
+   * `semaphore()` as this program, and 0 pauses all programs. To undo the change, resize to that original number. See `docs/guides/locks.md#change-the-number`.
    *
    * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *

@@ -43,6 +43,8 @@ export interface HoldSpec {
   /** For a semaphore: the number of permits to take (`weight`, set per caller) out of the total (`of`). */
   readonly weight?: number;
   readonly of?: number;
+  /** Set for commands, which fail rather than lower the limit of live holders: a stale script would throttle a service. */
+  readonly mustKeepLimit?: boolean | undefined;
   /** How long the lock stays taken after this process dies, in seconds. */
   readonly lockDelay?: number | undefined;
   /** Additional fields of the entry: `key=value` pairs, separated by single spaces. */

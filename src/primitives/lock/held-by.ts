@@ -1,10 +1,12 @@
 import { holderOfEntry, type ReservationHolder } from '../../diagnosis/holder/holder.ts';
 import { editClause, holderName } from '../../diagnosis/holder/name.ts';
 import { endReservation } from '../../diagnosis/holder/remedy.ts';
+import { resizeCommand } from '../../diagnosis/remedies.ts';
 import { spanText } from '../../util/duration.ts';
+import { counted } from '../../util/text.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
-import { limitOf } from '../../protocol/mode.ts';
+import { limitFor, limitOf, strictestOf, weightOf } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { terminatingText } from '../../protocol/terminating.ts';
@@ -51,7 +53,7 @@ export function describeTooFewPermits(
   const wanted = String(next.weight);
   return suggesting(
     `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run`,
-    ['leasehold', 'resize', name.lease, '--permits', wanted, '-n', context.api.namespace],
+    resizeCommand(name.lease, context.api.namespace, next.weight, next),
   );
 }
 
@@ -60,10 +62,12 @@ export function describeTooFewPermits(
  * blocked. Otherwise describes the oldest holder.
  */
 export function describeHolders(
-  { holders, queue, resized }: LockRecord,
-  { context, name, view }: LockTarget,
+  record: LockRecord,
+  target: LockTarget,
   { isWaiting = false, namesRelease = false }: SilenceAdvice = {},
 ): Message | undefined {
+  const { holders, queue, resized } = record;
+  const { context, name, view } = target;
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
   if (view.isFiltered && !view.synced)
     return { text: `busy, with about ${String(queue.length)} waiters` };
@@ -78,7 +82,8 @@ export function describeHolders(
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
-  const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
+  const others = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
+  const more = others + lowerLimitClause(record, target);
   switch (holder.kind) {
     case 'reservation':
       return heldByReservation(holder, context.api.namespace, span, more);
@@ -95,6 +100,26 @@ export function describeHolders(
       return suggesting(intro, ['leasehold', 'release', name.lease, ...flags]);
     }
   }
+}
+
+/** Names the lowest limit if the users of a semaphore differ, because the number of holders then surprises. */
+function lowerLimitClause(
+  { holders, queue, resized }: LockRecord,
+  { context, spec }: LockTarget,
+): string {
+  const strictest = strictestOf([...holders, ...queue.slice(0, 1)], resized);
+  if (!strictest || spec.mode !== 'permit') return '';
+  const [own, lowest] = [limitFor(spec.of, resized), limitOf(strictest, resized)];
+  if (lowest < own) {
+    const who = context.sessions.ownerOf(strictest)
+      ? 'another call of this process'
+      : holderName(context.deaths.holderOf(strictest), 'message');
+    const role = holders.includes(strictest) ? '' : ', the first waiter,';
+    return `; ${who}${role} limits it to ${counted(lowest, 'permit')}`;
+  }
+  return holders.every((holder) => limitOf(holder, resized) > own)
+    ? `; this call limits it to ${counted(own, 'permit')}, with ${String(weightOf(holders))} in use`
+    : '';
 }
 
 export function oldestOf(holders: readonly Entry[]): Entry | undefined {

@@ -2,8 +2,10 @@
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
-import { isPausedFor, mayHoldBeside, weightOf } from '../../protocol/mode.ts';
+import { mayHoldBeside, weightOf } from '../../protocol/mode.ts';
+import { isLockPaused } from '../../protocol/permits.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
+import { iterationStart } from '../../util/event-loop.ts';
 import { Observation } from '../../util/observation.ts';
 import type { Hold } from '../hold/held.ts';
 import type { Attempt, LockTarget } from './context.ts';
@@ -22,6 +24,8 @@ const LONG_HOLD_ROUND_TRIPS = 64;
 const MAX_METADATA_AGE_MS = 2_000;
 /** A write takes about this much longer than the quickest response. */
 const WRITE_MS = 10;
+/** Local turns may block the event loop for this long. Then a request lets it turn, so that renewals are sent. */
+const MAX_BLOCKED_MS = 160;
 
 /**
  * After holding a lock for this long, the process starts to watch the lock's Lease. The process then knows the current
@@ -50,6 +54,7 @@ export class LocalTurns {
 
   /** @param turns - how many callers have held the lock through the entry */
   mayPassMutex(turns: number): boolean {
+    if (this.#blocksEventLoop()) return false;
     if (turns <= MAX_MUTEX_HANDOVERS && this.#isInWindow) return true;
     // Until the watch shows the queue, the count is doubled, so that a process alone rarely has to release.
     return this.#blocksNobody() ?? (turns <= 2 * MAX_MUTEX_HANDOVERS && this.#isInWindow);
@@ -59,6 +64,7 @@ export class LocalTurns {
   mayPassPermits(ended: Hold, data: string | undefined): boolean {
     // Its work may still run, so the next holder needs the higher token of a new grant.
     if (ended.hasFailed) return false;
+    if (this.#blocksEventLoop(ended)) return false;
     if (this.#now - ended.acquiredAt >= LONG_HOLD_ROUND_TRIPS * this.#roundTripMs) return false;
     if (data !== this.#attempt.data && this.#now - this.#grantedAt >= MAX_METADATA_AGE_MS)
       return false;
@@ -67,12 +73,13 @@ export class LocalTurns {
 
   /** Whether a further reader may share the entry. */
   get isOpenToReaders(): boolean {
+    if (this.#blocksEventLoop()) return false;
     const { view } = this.#target;
     // A watch starts only after a second, so until then the record of the grant has to do.
     if (!view.synced && this.#now - this.#grantedAt >= WATCH_AFTER_MS) return false;
     const record = this.#record;
     if (!record || record.queue.length + record.unreadableQueue.length > 0) return false;
-    return !record.holders.some((holder) => isPausedFor(holder, record.resized));
+    return !isLockPaused(record.resized);
   }
 
   /**
@@ -93,6 +100,17 @@ export class LocalTurns {
       (entry) => entry !== own && !releases?.has(entry.id),
     );
     return mayHoldBeside(others, own, record.resized);
+  }
+
+  /**
+   * Whether the event loop has not turned for too long. Turns of synchronous work follow each other as microtasks.
+   *
+   * @param ended - is not to blame if it began in an earlier iteration, so asynchronous work keeps its permits
+   */
+  #blocksEventLoop(ended?: Hold): boolean {
+    const since = iterationStart(this.#target.context.deps.clock);
+    if (ended && ended.acquiredAt < since) return false;
+    return this.#now - since >= MAX_BLOCKED_MS;
   }
 
   /** Any waiter is due once it has been the first for a window, so the queue always moves. */

@@ -63,9 +63,14 @@ export class Locks {
     return new LockAll(names, ordered, this.#context);
   }
 
-  semaphore(original: string, permits: number, lockDelay?: number): Semaphore {
+  semaphore(
+    original: string,
+    permits: number,
+    lockDelay?: number,
+    mustKeepLimit = false,
+  ): Semaphore {
     const name = leaseName(original);
-    const backend = this.#backend(name, { mode: 'permit', of: permits, lockDelay });
+    const backend = this.#backend(name, { mode: 'permit', of: permits, lockDelay, mustKeepLimit });
     const { api, deps } = this.#context;
     const casContext = { api, clock: deps.clock };
     const resizeTo = async (limit: number): Promise<void> => {

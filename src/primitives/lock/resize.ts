@@ -2,7 +2,7 @@ import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { annotationPath, set, test } from '../../protocol/json-patch.ts';
 import { annotated, microTime, PERMITS_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { isPausedFor, limitOf } from '../../protocol/mode.ts';
+import { limitFor } from '../../protocol/mode.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
 import {
   formatResizing,
@@ -86,8 +86,8 @@ export async function findSemaphore(
 }
 
 /**
- * Reads a lock of any mode in order to pause it. The lock need not have a Lease. The stated number matters only to
- * processes that use the lock as a semaphore, so it defaults to 1.
+ * Reads a lock of any mode in order to pause it. The lock need not have a Lease. A pause applies whatever number its
+ * users state, so any of their numbers will do.
  */
 export async function findLockToPause(
   casContext: Pick<CasContext, 'api'>,
@@ -97,12 +97,11 @@ export async function findLockToPause(
   const named = leaseName(name);
   const read = unlessNotFound(await casContext.api.get(named.lease), `lock ${name}`);
   const record = read && parseRecord(read.body);
-  if (!record || stated !== undefined) return snapshotOf(named, record, stated ?? 1);
-  const withPermits = entriesOf(record).filter(({ of }) => of !== undefined);
-  const of = withPermits.every(podOfEntry)
-    ? (withPermits[0]?.of ?? record.resized?.stated ?? 1)
-    : await statedIn(casContext, record, name);
-  return snapshotOf(named, record, of);
+  const numbers = record ? entriesOf(record).flatMap(({ of }) => of ?? []) : [];
+  // Prefer the number of an earlier resize, so that the snapshot shows what the pause replaces.
+  const earlier = record?.resized?.stated;
+  const isInUse = earlier !== undefined && numbers.includes(earlier);
+  return snapshotOf(named, record, stated ?? (isInUse ? earlier : numbers[0]) ?? earlier ?? 1);
 }
 
 export function snapshotOf(
@@ -110,8 +109,7 @@ export function snapshotOf(
   record: LockRecord | undefined,
   stated: number,
 ): SemaphoreSnapshot {
-  const isPaused = record && entriesOf(record).some((entry) => isPausedFor(entry, record.resized));
-  return { name, record, stated, limit: isPaused ? 0 : limitOf({ of: stated }, record?.resized) };
+  return { name, record, stated, limit: limitFor(stated, record?.resized) };
 }
 
 /**

@@ -121,6 +121,7 @@ async function tryExistingLease(
     // faster. That does not mean that the lock is taken, so return `again`.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
+    if (hasConflictingSpec(target, record)) await checkNoConflictingSpec(target, record, signal);
     const joining = directGrant(target, attempt, record);
     if (joining) {
       const write = async (): Promise<Outcome<unknown>> => {
@@ -163,7 +164,6 @@ async function isHeldByLiveHolders(
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { deaths, sessions } = target.context;
-  if (hasConflictingSpec(target, record)) await checkNoConflictingSpec(target, record, signal);
   // There may be hundreds of readers, and one live reader is enough to know that the lock is taken.
   const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
   const hasLiveReader =

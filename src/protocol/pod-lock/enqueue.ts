@@ -40,9 +40,8 @@ export function freePlaces(record: LockRecord | undefined): number {
 }
 
 /**
- * Whether the Pod may be added to the lock's Lease. False if the Pod or its Job already has an entry. Also false if a
- * process in the lock has a different limit of permits, because the Pod's entry would make the lock calls of that
- * process fail.
+ * Whether the Pod may be added to the lock's Lease. False if the Pod or its Job already has an entry. Also false if
+ * only one of the Pod and a process uses permits, because the Pod's entry would make the calls of that process fail.
  */
 export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boolean {
   // A Pod that waits for another controller, such as Kueue, would hold the lock without being able to start.
@@ -50,7 +49,7 @@ export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boo
   return [...(record?.holders ?? []), ...(record?.queue ?? [])].every((entry) => {
     if (isOfSameJob(entry, pod)) return false;
     const owner = podOfEntry(entry);
-    return owner ? owner.uid !== pod.uid : !contradicts(pod.request, entry, record?.resized);
+    return owner ? owner.uid !== pod.uid : !contradicts(pod.request, entry);
   });
 }
 

@@ -47,7 +47,7 @@ export function podOfEntry(entry: Pick<Entry, 'version' | 'text'>): EntryPod | u
   return parsedPods.get(entry);
 }
 
-/** The number of permits that the entry's owner states. For a Pod, the operator may have lowered `of`. */
+/** The number of permits that the entry's owner states. A stored entry of a Pod may have it in `permits`, beside a lower `of`. */
 export function statedPermits(entry: Entry): number {
   const own = podOfEntry(entry) && / permits=(\d+)/.exec(entry.text)?.[1];
   return positiveInteger(own) ?? entry.of ?? 1;

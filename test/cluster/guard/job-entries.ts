@@ -1,7 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { randomHex } from '../../../src/protocol/lease-name.ts';
 import { annotated, type Lease } from '../../../src/protocol/lease.ts';
-import { alignedLease } from '../../../src/protocol/pod-lock/align-permits.ts';
 import {
   createdLease,
   enqueuedLease,
@@ -130,10 +129,13 @@ function acceptedJoins(): void {
   test('joins beside a Job that states fewer permits', async () => {
     const job = newJob(PERMITS);
     const queued = await enqueue(await heldBy(job), newJob({ 'leasehold.dev/permits': '2' })());
-    const both = await write(settled(await write(alignedLease(parseRecord(queued)))));
+    const both = await write(settled(queued));
     const retried = await write(joined(both, job, 1, 1));
-    const aligned = await write(alignedLease(parseRecord(retried)) ?? retried);
-    expect(parseRecord(aligned).holders.map(({ of }) => of)).toEqual([2, 2]);
+    expect(
+      parseRecord(retried)
+        .holders.map(({ of }) => of)
+        .sort(),
+    ).toEqual([2, 3]);
   });
 
   test("stays within the guard's CEL cost budget with 100 holders and 28 waiters", async () => {

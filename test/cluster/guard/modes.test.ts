@@ -71,7 +71,8 @@ describe('acquiring a held lock without queueing', () => {
     'with a permit while a reader holds it': ['exclusive', 'shared', permits(1, 3)],
     'with a permit while a writer holds it': ['exclusive', 'exclusive', permits(1, 3)],
     'as a writer while permits are held': ['exclusive', permits(1, 3), 'exclusive'],
-    'with a different total of permits': ['exclusive', permits(1, 3), permits(1, 300)],
+    "beyond a holder's lower limit": ['permits', permits(3, 3), permits(1, 300)],
+    'beyond its own lower limit': ['permits', permits(3, 300), permits(1, 3)],
     'with more permits than are left': ['permits', permits(2, 3), permits(2, 3)],
     'with more permits than the total': ['entry', permits(1, 3), permits(4, 3)],
     'with a weight of 0': ['entry', permits(3, 3), permits(0, 3)],
@@ -325,6 +326,21 @@ describe('the permit limit of a semaphore', () => {
     }
   });
 
+  test('is the lowest among the holders, and rises when that holder has left', async () => {
+    const [high, low, third, fourth] = await attempts(
+      [victim, permits(1, 6)],
+      [other, permits(1, 3)],
+      [thief, permits(1, 5)],
+      [thief, permits(3, 5)],
+    );
+    const one = await createLockWith([high]);
+    const two = accepted(await put(other, one, grantTo(one, low)));
+    await expectRejectedBy('permits', thief, two, grantTo(two, fourth));
+    const three = accepted(await put(thief, two, grantTo(two, third)));
+    const left = accepted(await put(other, three, { [holderKey(low)]: null }));
+    accepted(await put(thief, left, grantTo(left, fourth)));
+  });
+
   test('is enforced after it is raised or lowered', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await createLockWith([held]);
@@ -347,18 +363,16 @@ describe('the permit limit of a semaphore', () => {
   ])(
     'is shared by holders that state $first and $second after a resize to $limit',
     async ({ stated, limit, first, second }) => {
-      const [held, fitting, tooLarge, unrelated] = await attempts(
+      const [held, fitting, tooLarge, stricter] = await attempts(
         [victim, permits(3, first)],
         [thief, permits(limit - 3, second)],
         [thief, permits(limit - 2, second)],
-        [thief, permits(1, 5)],
+        [thief, permits(1, 3)],
       );
       const created = await createLockWith([held]);
-      const five = await resized(created, `limit=5 stated=${String(stated)}`);
-      await expectRejectedBy('exclusive', thief, five, grantTo(five, fitting));
-      const locked = await resized(five, `limit=${String(limit)} stated=${String(stated)}`);
+      const locked = await resized(created, `limit=${String(limit)} stated=${String(stated)}`);
       await expectRejectedBy('permits', thief, locked, grantTo(locked, tooLarge));
-      await expectRejectedBy('exclusive', thief, locked, grantTo(locked, unrelated));
+      await expectRejectedBy('permits', thief, locked, grantTo(locked, stricter));
       accepted(await put(thief, locked, grantTo(locked, fitting)));
     },
   );

@@ -1,7 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { randomHex } from '../../../src/protocol/lease-name.ts';
 import { annotated, type Lease } from '../../../src/protocol/lease.ts';
-import { alignedLease } from '../../../src/protocol/pod-lock/align-permits.ts';
 import {
   createdLease,
   enqueuedLease,
@@ -170,19 +169,16 @@ function entryTests(): void {
     ['holder', '3', '2'],
     ['waiter', '2', '3'],
   ])(
-    'of a %s gets another number of permits only with the verb `settle`',
+    'of a %s keeps its number of permits, and holds beside a lower one',
     async (_, first, second) => {
       const holder = newcomer(undefined, { 'leasehold.dev/permits': first });
       const created = await create(settler, createdLease(holder, now()));
       const queued = withQueuedPods(created, 1, { 'leasehold.dev/permits': second });
       const locked = accepted(await replace(settler, queued));
-      const aligned = alignedLease(parseRecord(locked)) ?? locked;
-      const edited = JSON.parse(
-        JSON.stringify(aligned).replaceAll('until=ready', 'until=end'),
-      ) as Lease;
-      expect((await replace(thief, aligned)).status).toBe(403);
+      const edited = JSON.parse(JSON.stringify(locked).replace(' of=3', ' of=2')) as Lease;
+      expect((await replace(thief, edited)).status).toBe(403);
       expect((await replace(settler, edited)).status).toBe(403);
-      const granted = settled(accepted(await replace(settler, aligned)));
+      const granted = settled(locked);
       expect(parseRecord(accepted(await replace(settler, granted))).holders).toHaveLength(2);
     },
   );
@@ -313,7 +309,7 @@ function entryTests(): void {
     const annotations = Object.fromEntries(waiters.map((one) => [queueKey(one), text]));
     locked = await guarded.force({ metadata: { annotations } }, locked.metadata.name);
     accepted(await settler.send('PUT', `${locked.metadata.name}?dryRun=All`, settled(locked)));
-    // During a rollout, the guard compares each holder with two numbers of permits.
+    // During a rollout, the holders state two numbers of permits.
     const old = text.replace('of=1000000', 'of=999999');
     const rollout = {
       ...Object.fromEntries(waiters.map((one) => [queueKey(one), old])),

@@ -145,7 +145,7 @@ describe("the operator, with the chart's permissions", () => {
   test('lets a Pod without permits hold alone, between Pods that share permits', async () => {
     const holders = async () =>
       recordIn(await guarded.read('storage'))?.holders.map((entry) => podOfEntry(entry)?.name);
-    // The last number differs, so the operator also aligns the permits while the prune is in the record.
+    // The last number differs, as while a manifest changes.
     for (const [name, permits] of [['a', '2'], ['prune'], ['b', '2'], ['c', '3']] as const)
       await createGatedPod(name, 'storage', { 'leasehold.dev/permits': permits });
     expect(await untilQueued('storage', 3)).toEqual(['prune', 'b', 'c']);

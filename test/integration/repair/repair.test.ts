@@ -209,7 +209,7 @@ describe('leasehold resize', () => {
     expect(dry.output).toMatch(
       /held +2 permits by 1 holder\n +queue +1 waiting, the first needs 1 permit\n/,
     );
-    expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
+    expect(dry.output).toContain(`leasehold resize gpu --permits 2 --stated 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
     // The CLI does not wrap the commands that it suggests, so that users can paste them. Exclude those lines from the
     // line length check.
@@ -237,7 +237,7 @@ describe('leasehold resize', () => {
     const paused = await run('resize', 'db', '--permits', '0', '--yes');
     expect(paused).toMatchObject({ code: 0, errors: '' });
     expect(paused.output.replaceAll(/\s+/g, ' ')).toContain(
-      'Programs that use it as a semaphore are blocked only if',
+      'The pause blocks all programs and Pods, whatever limit they state',
     );
     expect(paused.output).toContain(
       `is paused.\nTo end the pause: leasehold resume db -n ${namespace}`,

@@ -119,10 +119,17 @@ describe.each([
   });
 
   test('advises a resize, after which its own number works', async () => {
-    await reserve('alice', '--permits', '1');
+    await reserve('alice', '--permits', '3');
     const resize = adviceIn(await mismatch('--permits', '2'), /leasehold (resize .*)/);
     expect(await paste(`${resize} --yes`)).toMatchObject({ code: 0 });
     expect(await run('--permits', '2')).toMatchObject({ code: 0 });
+  });
+
+  test("keeps a holder's lower limit", async () => {
+    await reserve('alice', '--permits', '1');
+    const { code, errors } = await run('--permits', '2');
+    expect(code).toBe(75);
+    expect(errors).toMatch(/limits\s+it\s+to\s+1\s+permit/);
   });
 
   test('advises no --permits for a lock', async () => {

@@ -267,7 +267,7 @@ for (const [writer, reader] of BOTH_WAYS) {
     expect(await tokenOf(next)).toBeGreaterThan(token);
   });
 
-  it(`the ${reader} operator restores a Pod's own permits, which the ${writer} one lowered`, async () => {
+  it(`the ${reader} operator keeps the lowest limit of the Pods that the ${writer} one admitted`, async () => {
     const lock = `permits-${writer}`;
     const pod = (role: string) => `${role}-${writer}`;
     const create = (role: string, permits: string) =>
@@ -278,16 +278,19 @@ for (const [writer, reader] of BOTH_WAYS) {
     await create('lax', '3');
     await tokenOf(pod('lax'));
     await first.end();
-    const lax = (await recordOf(lock)).holders.find((one) => podOfEntry(one)?.name === pod('lax'));
-    expect(lax?.text.split(' ')).toEqual(expect.arrayContaining(['of=2', 'permits=3']));
 
     startOperator(reader, '--pod-locks');
+    await create('next', '3');
+    await expect.poll(() => podsIn(lock)).toContain(pod('next'));
+    expect((await recordOf(lock)).holders).toHaveLength(2);
     await send('PATCH', `${PODS}/${pod('strict')}/status`, { status: { phase: 'Succeeded' } });
+    await tokenOf(pod('next'));
+    await send('PATCH', `${PODS}/${pod('lax')}/status`, { status: { phase: 'Succeeded' } });
     for (const role of ['second', 'third']) {
       await create(role, '3');
       await tokenOf(pod(role));
     }
-    expect((await recordOf(lock)).holders.map(({ of }) => of)).toEqual([3, 3, 3]);
+    expect((await recordOf(lock)).holders).toHaveLength(3);
   });
 
   it(`the ${reader} operator releases a term whose Pod the ${writer} library named`, async () => {

@@ -147,6 +147,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     closeBy: 'internal',
     skipRecovery: 'internal',
     waitCause: 'internal',
+    semaphoreOfCommand: 'internal',
     isUsingLeases: 'internal',
   },
   server: { ...FACTORIES, reach: 'internal', query: 'internal' },

@@ -129,15 +129,4 @@ describe('a Pod and a program that disagree about the permits', () => {
     await world.gated('backup', BACKUP);
     await world.expectSolved('prune');
   });
-
-  test('keep the stricter limit when both use the lower number', async () => {
-    await world.time.settled(program('app').semaphore('database', { permits: 2 }).acquire());
-    await world.gated('wrong', { permits: '3' });
-    const problem = await world.expectProblem('permits-disagree');
-    expect(problem.remedy[0].text).toContain('use the lower number');
-    await world.carryOut(problem);
-    for (const name of ['a', 'b']) await world.gated(name, BACKUP);
-    await world.time.advance(60_000);
-    expect([world.ungated(), world.problems()]).toEqual([['a'], []]);
-  });
 });

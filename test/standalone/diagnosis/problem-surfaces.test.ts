@@ -139,6 +139,14 @@ const CASES: Record<Kind, readonly Lease[]> = {
     }),
     B,
   ],
+  'lower-limit': [
+    lock('x', {
+      ...holder('a-1', { mode: 'permit', weight: 1, of: 1 }),
+      ...waiter('b-1', { mode: 'permit', weight: 1, of: 4 }),
+    }),
+    A,
+    B,
+  ],
   'held-long': [waited(), A, B],
   reserved: [waited(OF_ALICE), RESERVED, B],
   'left-behind': [lock('x', {}, { acquireTime: LONG_AGO })],

@@ -226,6 +226,21 @@ describe('the remedy ends the problem of', () => {
     await expectCure(problem(kind).remedy);
   });
 
+  it.each([
+    ['holder a', 1, 3],
+    ['next waiter b', 3, 1],
+  ])('a lower limit of its %s', async (who, ofHolder, ofWaiter) => {
+    // Not by `acquire` of the processes, whose invariant does not know that a resize raises a limit.
+    await world.time.settled(world.a.locks.semaphore('x', ofHolder).acquire());
+    const waiting = world.b.locks.semaphore('x', ofWaiter).acquire();
+    void outcomeOf(waiting.then(() => granted.push('b')));
+    await world.time.advance(2_000);
+    const { cause, severity, remedy } = problem('lower-limit');
+    expect(cause).toMatch(new RegExp(`limited to 1 permit by its ${who}.* others allow 3`));
+    expect(severity).toBe('info');
+    await expectCure(remedy.slice(1, 2));
+  });
+
   it.each(['overdue', 'missing'])(
     'a writer ahead of a reader, if its session is %s',
     async (state) => {

@@ -91,7 +91,9 @@ it('every waiter is behind working holders, or a problem says why not', async ()
     const isWorking =
       holders.length > 0 && garbled !== 'holder' && holders.every(({ state }) => state === 'live');
     if (isWorking && !isGrantDue) {
-      expect(['held-long', 'lock-paused', 'too-few-permits']).toContain(problems[0]?.kind);
+      expect(['held-long', 'lock-paused', 'too-few-permits', 'lower-limit']).toContain(
+        problems[0]?.kind,
+      );
       return;
     }
     expect(problems.map(({ kind }) => kind)).not.toContain('held-long');

@@ -206,7 +206,7 @@ describe('a lock, semaphore or group', () => {
       'What to do',
       '  Cause: lock gpu has too few permits (3): its next waiter train-m8w6j needs 5.',
       '  To raise the number of permits:',
-      '  leasehold resize gpu --permits 5 -n ns',
+      '  leasehold resize gpu --permits 5 --stated 5 -n ns',
     ]);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
     const config = describeLock(lock('config', [reader('a', 8), reader('b', 2)], [['c', 5]]));

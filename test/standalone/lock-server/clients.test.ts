@@ -68,14 +68,13 @@ describe('a client of lock servers', () => {
     },
   );
 
-  it('gets PERMITS_DISAGREE for a different number of permits, even on its first request', async () => {
+  it('gets PERMITS_DISAGREE for a lock with the name of a semaphore, even on its first request', async () => {
     const { time, a, b } = served();
-    const slots = (process: VirtualProcess, permits: number): Semaphore =>
-      process.server(SERVICE).semaphore('slots', { permits });
-    await time.settled(slots(a, 1).acquire());
+    await time.settled(a.server(SERVICE).semaphore('slots', { permits: 1 }).acquire());
+    const lock = b.server(SERVICE).lock('slots');
     const refused = { code: 'PERMITS_DISAGREE' };
     for (let call = 0; call < 2; call += 1) {
-      expect(await rejection(time.settled(slots(b, 2).acquire()))).toMatchObject(refused);
+      expect(await rejection(time.settled(lock.acquire()))).toMatchObject(refused);
     }
   });
 

@@ -124,7 +124,7 @@ describe('when clients report conflicting lock ownership after a partition takeo
   });
 });
 
-it("a partition grants no permits to a waiter that disagrees with a holder about the semaphore's size", () => {
+it('a partition grants no permits beyond the lower limit of a holder that reports during the recovery', () => {
   const { partition, heard } = recoveringPartition();
   partition.get('other', { ...ask(1, 'slots'), mode: 'permit', of: 9 }, false);
   partition.hello('holder', [permits(3, 1)], []);

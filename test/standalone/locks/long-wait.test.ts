@@ -284,7 +284,7 @@ it('a request that a resize has made too large is reported at once, and the advi
   );
   await cluster.advance('1s');
   const advice =
-    /needs 3 permits, but it was resized to 2; .* leasehold resize gpus --permits 3 -n default$/;
+    /needs 3 permits, but it was resized to 2; .* leasehold resize gpus --permits 3 --stated 4 -n default$/;
   for (const process of [large, small])
     expect(waitLogLines(process)).toEqual([
       expect.stringMatching(/held by/),

@@ -65,13 +65,24 @@ test.each(['read', 'write'] as const)(
   },
 );
 
-test('a pause stops a process with another number of permits only when it is repeated for that number', async () => {
-  const semaphore = world.process('app', '').leasehold.semaphore('database', { permits: 4 });
-  await resizeTo(0);
-  expect(await world.time.settled(semaphore.tryAcquire())).toBeDefined();
-  await resizeTo(0);
-  expect(await world.time.settled(semaphore.tryAcquire())).toBeUndefined();
-});
+test.each([[[]], [[4]], [[4, 6]]])(
+  'a pause stops processes with any number of permits, if the holders state %j',
+  async (numbers) => {
+    const { time } = world;
+    const { leasehold } = world.process('app', '');
+    const database = (permits: number) => leasehold.semaphore('database', { permits });
+    for (const permits of numbers) await time.settled(database(permits).acquire());
+    await resizeTo(0);
+    for (const permits of [1, 4, 6, 9]) {
+      expect(await time.settled(database(permits).tryAcquire())).toBeUndefined();
+      expect((await time.settled(database(permits).status())).permits?.limit).toBe(0);
+    }
+    const waiting = database(9).acquire();
+    await time.advance(5_000);
+    await time.settled(database(6).resize(6));
+    expect((await time.settled(waiting, 100)).valid).toBe(true);
+  },
+);
 
 test('a paused plain lock cannot be given several permits', async () => {
   await world.holderAndNext();

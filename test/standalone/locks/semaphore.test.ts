@@ -204,18 +204,18 @@ describe('a semaphore', () => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('fails with PERMITS_DISAGREE if a live holder declares a different number of permits, but ignores a dead holder', async () => {
+  it('fails with PERMITS_DISAGREE if a live holder uses the name as another kind of lock, but ignores a dead holder', async () => {
     const { world, time, a, b } = new World();
     await time.settled(gpu(a).acquire());
     const refused = { code: 'PERMITS_DISAGREE' };
-    expect(await rejection(time.settled(gpu(b, 5).acquire()))).toMatchObject(refused);
-    expect(await rejection(time.settled(gpu(b, 5).tryAcquire()))).toMatchObject(refused);
+    expect(await rejection(time.settled(b.lock('gpu').tryAcquire()))).toMatchObject(refused);
     expect(await rejection(time.settled(b.lock('gpu').acquire()))).toMatchObject(refused);
     expect(world.queue('gpu')).toEqual([]);
     a.crash();
     await time.advance(TTL + 1_000);
-    const held = await time.settled(gpu(b, 5).acquire(), 2 * TTL);
+    const held = await time.settled(b.lock('gpu').acquire(), 2 * TTL);
     expect(held.valid).toBe(true);
+    expect(await rejection(time.settled(gpu(world.c).acquire()))).toMatchObject(refused);
   });
 
   it('uses the limit from the resize annotation', async () => {

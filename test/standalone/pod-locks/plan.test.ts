@@ -148,9 +148,9 @@ const RULES: Record<string, Row[]> = {
       ['grant p0', 'grant p1'],
     ],
     [
-      'with more permits adopts the lower number',
-      { holders: { a: BACKUP }, queue: { b: ONE_OF_50 } },
-      ['align-permits'],
+      'with more permits shares the lock up to the lower number',
+      { holders: { a: BACKUP }, queue: many(2, ONE_OF_50) },
+      ['grant p0'],
     ],
   ],
   'a Job with max-wait': [

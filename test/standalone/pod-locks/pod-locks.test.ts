@@ -326,11 +326,11 @@ describe('Pods and processes on one lock', () => {
     expect(world.ungated()).toEqual(['job']);
   });
 
-  test("a Pod that disagrees with a process about the permits stays out of the process's way", async () => {
+  test('a Pod without permits stays out of the way of processes that use the lock as a semaphore', async () => {
     const semaphore = (name: string) =>
       world.process(name, '').leasehold.semaphore('database', { permits: 2 });
     const held = await world.time.settled(semaphore('a').acquire());
-    await world.gated('job', { permits: '3' });
+    await world.gated('job');
     expect(world.entries()).toEqual(['process']);
     const other = await world.time.settled(semaphore('b').acquire());
     await world.time.settled(Promise.all([held.release(), other.release()]));

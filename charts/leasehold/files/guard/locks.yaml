@@ -147,14 +147,6 @@ spec:
       expression: >-
         authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace)
         .name(oldObject == null ? request.name : oldObject.metadata.name).check('settle').allowed()
-    # Entries of Pods in which the operator changes only the number of permits.
-    - name: aligned
-      expression: >-
-        variables.changed.filter(key, variables.before[key].contains(' pod=') && variables.after[key].size() <= 768
-          && variables.after[key].matches(' permits=[1-9][0-9]{0,6} of=[1-9][0-9]{0,6}$')
-          && variables.after[key].split(' permits=').size() == 2
-          && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
-            == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
     # If a Pod of a Job enters without queueing: the Job, namespace and mode, which its siblings must also have.
     - name: jobFields
       expression: >-
@@ -194,21 +186,14 @@ spec:
       expression: >-
         variables.company.all(text, text.contains(' mode=permit ') && text.split(' weight=').size() == 2 && text.split(' of=').size() == 2
         && text.matches(' weight=[1-9][0-9]{0,6} ') && text.matches(' of=[1-9][0-9]{0,6} '))
-    # What the programs of a semaphore say, and what it was changed to.
-    - name: of
-      expression: "variables.company.size() > 0 && variables.permits ? variables.company[0].split(' of=')[1].split(' ')[0] : ''"
     - name: resized
       expression: "variables.before[?'leasehold.dev/permits'].orValue('')"
+    # The lowest limit among the holders: the number that each states, or what that number was resized to.
     - name: limit
       expression: >-
-        variables.of == '' ? 0 : variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=' + variables.of + '$') && int(variables.of) <= 1000000
-        ? int(variables.resized.split(' ')[0].substring(6)) : int(variables.of)
-    # After a resize, the old and the new number mean the same limit. This is the one that the first holder does not state.
-    - name: equivalentOf
-      expression: >-
-        ' of=' + (variables.resized.matches('^limit=[0-9]{1,7} stated=([1-9][0-9]{0,5}|1000000)$') && int(variables.of) <= 1000000
-        && int(variables.resized.split(' ')[0].substring(6)) == int(variables.of)
-        ? variables.resized.split('=')[2] : string(variables.limit)) + ' '
+        variables.company.size() == 0 || !variables.permits ? 0 : [variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=([1-9][0-9]{0,5}|1000000)$')
+        ? [int(variables.resized.split('=')[2]), int(variables.resized.split(' ')[0].substring(6))] : [0, 0]].map(resize,
+        variables.company.map(text, int(text.split(' of=')[1].split(' ')[0])).map(of, of == resize[0] ? resize[1] : of).min())[0]
     # Of this write: the API server stamps the entry of whoever changes spec.renewTime.
     - name: stamps
       expression: >-
@@ -329,7 +314,7 @@ spec:
       reason: Forbidden
       messageExpression: "'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove queue entries of its own'"
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.aligned
+        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/')
         || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue annotation may be changed only by the waiter that it belongs to'
@@ -380,7 +365,7 @@ spec:
     # Its owner may say something else of itself in it, once: clients read no entry that has a field twice.
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
-        || key in variables.downgraded || key in variables.aligned
+        || key in variables.downgraded
         || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' : 'fence='].all(free,
         variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free))
         == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free)))
@@ -399,10 +384,9 @@ spec:
       message: 'leasehold-guard/holder: only the holder itself may change its lock mode, and only from exclusive to shared'
     - expression: >-
         variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split(' mode=').size() == 2)
-        && (variables.company.all(text, text.contains(' mode=shared '))
-        || (variables.permits && variables.company.all(text, text.contains(' of=' + variables.of + ' ') || text.contains(variables.equivalentOf)))))
+        && (variables.company.all(text, text.contains(' mode=shared ')) || variables.permits))
       reason: Forbidden
-      message: 'leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a semaphore with the same limit'
+      message: 'leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a semaphore'
     - expression: >-
         variables.company.size() == 0 || !variables.company.exists(text, text.contains(' mode=permit ')) || (variables.permits
         && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <= variables.limit)

@@ -14,6 +14,7 @@ const CHECK_OF = {
   'lock-paused': 'stuck',
   'lock-terminating': 'stuck',
   'too-few-permits': 'stuck',
+  'lower-limit': 'stuck',
   'held-long': 'stuck',
   'left-behind': 'stuck',
   unexplained: 'stuck',

@@ -81,7 +81,10 @@ class ReserveCall {
     this.#target = {
       context,
       name,
-      spec: of === undefined ? { mode: 'exclusive' } : { mode: 'permit', weight: 1, of },
+      spec:
+        of === undefined
+          ? { mode: 'exclusive' }
+          : { mode: 'permit', weight: 1, of, mustKeepLimit: true },
       view: new LeaseView(api, name.lease, deps),
     };
   }

@@ -16,7 +16,7 @@ in use, and asks for confirmation.
 
 The command reads the programs' configured limit from the Lease. Pass that limit
 with --stated if no program is using the semaphore, or if the programs have
-different limits, as during a rollout.
+different limits, as during a rollout. A pause needs no --stated.
 If another user resizes the semaphore before you confirm, nothing is changed.
 
 Needs get, create, update and delete on leases, and create on events to write an

@@ -16,10 +16,8 @@ export function showLock(run: RepairRun, { name, record }: SemaphoreSnapshot, qu
   ]);
 }
 
-/** Says whom a pause does not stop. */
-export function pauseExceptions({ stated }: SemaphoreSnapshot): string {
-  return `The pause blocks all Pods that wait for this lock. Programs that use it as a semaphore are blocked only if they are configured with ${counted(stated, 'permit')} (for another number, pass --stated). A current holder can still pass the lock on within its own process.`;
-}
+export const PAUSE_SCOPE =
+  'The pause blocks all programs and Pods, whatever limit they state. A holder can still pass the lock on within its own process, for about 0.2 s.';
 
 /** The command that undoes a pause. It restores an earlier resize, which the pause has replaced. */
 export function resumeCommand(
@@ -30,5 +28,5 @@ export function resumeCommand(
   const target = isQuotable(name.original) ? name.original : name.lease;
   return limit === stated || limit === 0
     ? cmd`leasehold resume ${target} -n ${namespace}`
-    : cmd`leasehold resize ${target} --permits ${String(limit)} -n ${namespace}`;
+    : cmd`leasehold resize ${target} --permits ${String(limit)} --stated ${String(stated)} -n ${namespace}`;
 }

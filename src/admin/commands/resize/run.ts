@@ -19,7 +19,7 @@ import {
   type SemaphoreSnapshot,
 } from '../../../primitives/lock/resize.ts';
 import { counted } from '../../../util/text.ts';
-import { pauseExceptions, resumeCommand, showLock } from './lock-pause-text.ts';
+import { PAUSE_SCOPE, resumeCommand, showLock } from './lock-pause-text.ts';
 import { rejectInternalLock } from '../../locks/reject-partition.ts';
 import { cmd } from '../../../cli-runtime/output/command-line.ts';
 import type { RepairFlags } from '../../repair/options.ts';
@@ -112,13 +112,13 @@ function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number):
   showLock(run, semaphore, queueText(semaphore));
   if (permits > 0) return 'Resume it?';
   run.paragraph('No waiter is admitted until you end the pause. Current holders keep the lock.');
-  run.paragraph(pauseExceptions(semaphore));
+  run.paragraph(PAUSE_SCOPE);
   return 'Pause it?';
 }
 
 function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): void {
   const { name, record, stated, limit } = semaphore;
-  const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${run.namespace}`;
+  const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} --stated ${String(stated)} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
   run.facts([
@@ -156,7 +156,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   if (permits === 0) {
     texts.push(
       'No waiter is admitted until the limit is raised. Current holders keep their permits.',
-      pauseExceptions(semaphore),
+      PAUSE_SCOPE,
     );
   } else if (permits < limit) {
     const wait =
@@ -178,6 +178,10 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
     texts.push(
       `No holder or waiter is configured with ${counted(stated, 'permit')}. The new limit applies only to programs that are configured with that number.`,
     );
+  } else if (permits > 0 && entries.some(({ of }) => of !== undefined && of !== stated)) {
+    texts.push(
+      'Some holders or waiters are configured with another number, and keep it. The lowest limit among the holders applies.',
+    );
   }
   const other = record?.resized;
   if (permits > 0 && entries.length === 0 && other?.stated === stated) {
@@ -185,7 +189,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
       `The change applies only to programs that are configured with ${counted(stated, 'permit')}. That number is from the last resize, because the semaphore is unused now. If it is outdated, pass the current number with --stated.`,
     );
   }
-  if (other && other.stated !== stated && permits !== stated) {
+  if (other && !isLockPaused(other) && other.stated !== stated && permits !== stated) {
     texts.push(
       `This cancels an earlier resize, which set a limit of ${counted(other.limit, 'permit')} for programs that are configured with ${counted(other.stated, 'permit')}.`,
     );

@@ -128,7 +128,7 @@ export function addExecCommand(program: Command): void {
     )
     .option(
       '--permits <n>',
-      'let up to n commands run at a time, as a semaphore; all must pass the same number',
+      'let up to n commands run at a time, as a semaphore; fails if a holder has a higher limit',
       permitsOf,
     )
     .option(
@@ -232,7 +232,7 @@ function acquire(
   const lock =
     permits === undefined
       ? leasehold.lock(name, settings)
-      : leasehold.semaphore(name, { ...settings, permits });
+      : leasehold.semaphoreOfCommand(name, { ...settings, permits });
   const options = { signal, ...(metadata ? { metadata } : {}) };
   if (flags.try) return lock.tryAcquire(options);
   return lock.acquire({ ...options, ...(timeout === undefined ? {} : { timeout }) });

@@ -150,7 +150,7 @@ export class PodEvents {
       else if (kind === 'permits-disagree')
         yield about(
           pod,
-          `other users of lock ${lock.name} are configured with a different number of permits`,
+          `either this Pod or a program uses lock ${lock.name} with permits, but not both`,
         );
     }
     // Users inspect the Pod that does not start, so it also gets the problem of its holder.

@@ -27,7 +27,7 @@ export interface Timeout {
 /** A compare-and-swap on the record. */
 export type RecordWrite =
   | {
-      readonly type: 'store-token' | 'join' | 'create' | 'enqueue' | 'align-permits';
+      readonly type: 'store-token' | 'join' | 'create' | 'enqueue';
       readonly lease: Lease;
       readonly added: readonly WaitingPod[];
     }

@@ -2,7 +2,6 @@ import type { Entry } from '../../entry.ts';
 import { FENCE_SCALE } from '../../fence.ts';
 import type { LockRecord } from '../../record.ts';
 import { settle } from '../../settle.ts';
-import { alignedLease } from '../align-permits.ts';
 import { podOfEntry } from '../entry.ts';
 import { jobHolds, lacksJobToken, leaseWithJobToken, type JobHold } from '../job-hold.ts';
 import { lacksFinalizer, type LockingPod } from '../locking-pod.ts';
@@ -35,8 +34,6 @@ export function plan(facts: Facts): Plan {
     for (const hold of holds) planJoin(draft, record, hold);
     planSettle(draft, record, holds);
     for (const entry of record.holders) planStart(draft, record, entry);
-    const aligned = alignedLease(record);
-    if (aligned) draft.writes.push({ type: 'align-permits', lease: aligned, added: [] });
   }
   planEnqueue(draft);
   planTimeouts(draft);

@@ -37,8 +37,16 @@ function takePermits(
   const { permits = 4 } = pod.settings;
   return from.semaphore(NAME, { permits }).run(
     (held) => {
-      const limit = pod.cluster.limit ?? permits;
-      return pod.workUnder(NAME, held, { beside: { mode: 'permit', weight, limit } });
+      const granted = pod.cluster.limit ?? permits;
+      const beside = {
+        mode: 'permit',
+        weight,
+        // A resize raises the limit of current holders too.
+        get limit() {
+          return Math.max(granted, pod.cluster.limit ?? 0);
+        },
+      } as const;
+      return pod.workUnder(NAME, held, { beside });
     },
     { ...pod.timeout, permits: weight },
   );

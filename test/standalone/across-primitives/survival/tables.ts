@@ -131,20 +131,8 @@ export const TTL_TABLE: [string, drivers.Driver, Procedure?][] = [
 export const SETTINGS_TABLE: [string, drivers.Driver, Change, Change, Procedure?][] = [
   ['lock', drivers.lock, { lockDelay: 0 }, { lockDelay: MINUTE }],
   ['semaphore', drivers.semaphore, { permits: 4 }, { permits: 6 }, RESIZE],
-  [
-    'semaphore without a resize',
-    drivers.semaphore,
-    { permits: 4 },
-    { permits: 6 },
-    { error: 'PERMITS_DISAGREE' },
-  ],
-  [
-    'semaphore of a lock server',
-    drivers.servedSemaphore,
-    { permits: 4 },
-    { permits: 6 },
-    { error: 'PERMITS_DISAGREE' },
-  ],
+  ['semaphore without a resize', drivers.semaphore, { permits: 4 }, { permits: 6 }],
+  ['semaphore of a lock server', drivers.servedSemaphore, { permits: 4 }, { permits: 6 }],
   ['election', drivers.election, { priority: 1 }, { priority: 2 }],
   ['job', frequentJob, { job: { every: '4s' } }, { job: { every: '6s' } }, EACH_TICK],
   [

@@ -115,6 +115,19 @@ const USES: Record<string, Use> = {
     await semaphore.run(async () => record('status', summaryOf(await semaphore.status())));
     await held.release();
   },
+  async 'a semaphore with another limit'({ self, rival, record }) {
+    const held = await rival.semaphore('x', { permits: 2 }).acquire();
+    const shared = await self
+      .semaphore('x', { permits: 3 })
+      .tryRun(() => true)
+      .catch(() => undefined);
+    record('shared', shared !== undefined);
+    await held.release();
+  },
+  async 'a paused semaphore with another limit'({ self, rival, record }) {
+    await rival.semaphore('x', { permits: 2 }).resize(0);
+    record('granted', (await self.semaphore('x', { permits: 3 }).tryRun(() => true)) !== undefined);
+  },
   async lockAll({ self, rival, record }) {
     const locks = self.lockAll(['x', 'y']);
     const held = await rival.lockAll(['y', 'z']).acquire();

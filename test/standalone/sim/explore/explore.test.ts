@@ -10,6 +10,7 @@ const RESULTS: Record<ProgramName, string> = {
   mutex: 'a works, b works, c works',
   'read-write': 'a works, b works, c works',
   semaphore: 'a works, b works, c works',
+  'mixed-limits': 'a works, b works, c works',
   'pass-permit': 'a works, a works, a works, b works',
   'lock-all': 'a works, a works, b works, b works',
   election: 'a works, b works, c works',

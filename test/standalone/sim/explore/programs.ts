@@ -14,6 +14,8 @@ const write: Role = (caller) => caller.use(caller.process.acquire('x'));
 const read: Role = (caller) => caller.use(caller.process.acquire('x', {}, { mode: 'shared' }));
 
 const takePermit: Role = (caller) => caller.use(caller.process.acquire('x', {}, PERMIT));
+const takeOnlyPermit: Role = (caller) =>
+  caller.use(caller.process.acquire('x', {}, { ...PERMIT, of: 1 }));
 
 const tryOnce: Role = (caller) =>
   caller.use(caller.tolerate('API_UNREACHABLE', caller.process.tryAcquire('x')));
@@ -96,6 +98,7 @@ export const PROGRAMS = {
   mutex: { a: write, b: write, c: write },
   'read-write': { a: read, b: read, c: write },
   semaphore: { a: takePermit, b: takePermit, c: takePermit },
+  'mixed-limits': { a: takePermit, b: takeOnlyPermit, c: takePermit },
   'pass-permit': { a: together(takePermit, takePermit, takePermit), b: takePermit },
   'lock-all': { a: writeAll('x', 'y'), b: writeAll('y', 'x') },
   election: { a: lead, b: lead, c: lead },

@@ -245,13 +245,13 @@ export class GrantChecker {
 }
 
 /**
- * Checks that the holders of a semaphore do not exceed its number of permits. Permits that an administrator took away
+ * Checks that the holders of a semaphore do not exceed the lowest of their limits. Permits that an administrator took away
  * do not count, even if their holder has not noticed the loss.
  */
 function checkPermits(name: string, claims: readonly Grant[]): void {
   const relied = claims.filter((claim) => !claim.isStolen && claim.isRelied());
   const sum = relied.reduce((total, { beside }) => total + (beside?.weight ?? 0), 0);
-  const limit = Math.max(0, ...relied.map(({ beside }) => beside?.limit ?? 0));
+  const limit = Math.min(...relied.map(({ beside }) => beside?.limit ?? 0));
   if (sum > limit) {
     throw new Violation('overlap', `${name}: ${String(sum)} of ${String(limit)} permits`);
   }

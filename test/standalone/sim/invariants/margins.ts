@@ -61,5 +61,5 @@ function mayShare(claim: Grant, others: readonly Grant[]): boolean {
   if (beside.mode === 'shared') return true;
   const all = [claim, ...others].flatMap((one) => one.beside ?? []);
   const permits = all.reduce((sum, { weight }) => sum + weight, 0);
-  return permits <= Math.max(...all.map(({ limit }) => limit));
+  return permits <= Math.min(...all.map(({ limit }) => limit));
 }

@@ -114,8 +114,8 @@ function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized
   const [first] = holders;
   if (!first || holders.length === 1) return true;
   const limitFor = ({ of = 0 }: Entry): number => (resized?.stated === of ? resized.limit : of);
-  const limit = limitFor(first);
-  if (holders.some((one) => one.mode !== first.mode || limitFor(one) !== limit)) return false;
+  const limit = Math.min(...holders.map(limitFor));
+  if (holders.some((one) => one.mode !== first.mode)) return false;
   if (first.mode === 'shared') return true;
   const sum = holders.reduce((total, { weight }) => total + weight, 0);
   return first.mode === 'permit' && sum <= limit;

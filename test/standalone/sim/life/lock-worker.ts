@@ -2,7 +2,13 @@ import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import type { HoldSpec } from '../../../../src/primitives/lock/context.ts';
 import type { Held } from '../../../../src/primitives/hold/held.ts';
 import type { Dice } from '../world/dice.ts';
-import { randomWorkload, acquireRandomly, tolerate, type Workload } from './workload.ts';
+import {
+  randomWorkload,
+  acquireRandomly,
+  randomPermits,
+  tolerate,
+  type Workload,
+} from './workload.ts';
 import { read, sleep, work, type Actor } from './work.ts';
 
 interface LockWorkload extends Workload {
@@ -78,7 +84,7 @@ function take(
 
 /** Chooses the mode of the next acquisition; undefined means exclusive. */
 function randomSpec({ reads, permits }: LockWorkload, dice: Dice): HoldSpec | undefined {
-  if (permits > 0) return { mode: 'permit', weight: 1 + dice.below(permits), of: permits };
+  if (permits > 0) return { mode: 'permit', ...randomPermits(dice, permits) };
   return reads > 0 && dice.chance(reads) ? { mode: 'shared' } : undefined;
 }
 

@@ -3,12 +3,20 @@ import { runInside } from '../../../../src/primitives/hold/run-inside.ts';
 import type { LockAttempt } from '../../../../src/lock-server/client/lock-attempt.ts';
 import type { Grant } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
-import { randomWorkload, acquireRandomly, tolerate, type Workload } from './workload.ts';
+import {
+  randomWorkload,
+  acquireRandomly,
+  randomPermits,
+  type Permits,
+  tolerate,
+  type Workload,
+} from './workload.ts';
 import { read, sleep, work, type Actor } from './work.ts';
 
 export const SERVICE = 'orders';
-/** The number of permits of the semaphore. */
+/** The highest limit of the semaphore. */
 const PERMITS = 3;
+const ONE: Permits = { weight: 1, of: 1 };
 /** The shortest TTL that a simulated server gives its clients. */
 const MIN_TTL_MS = 6_000;
 
@@ -57,17 +65,17 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   const name = dice.pick([...locks, ...semaphores]) ?? 'x';
   const isPermit = semaphores.includes(name);
   const mode = isPermit ? 'permit' : dice.chance(reads) ? 'shared' : 'exclusive';
-  const weight = isPermit ? 1 + dice.below(PERMITS) : 1;
+  const permits = isPermit ? randomPermits(dice, PERMITS) : ONE;
   const label = `${SERVICE}/${name}`;
   const over = process.waits(label);
   let held;
   try {
-    held = await take(actor, name, mode, weight, workload);
+    held = await take(actor, name, mode, permits, workload);
   } finally {
     over();
   }
   if (!held) return;
-  tracked(actor, label, held, mode, weight);
+  tracked(actor, label, held, mode, permits);
   const task = (): Promise<void> =>
     (mode === 'exclusive' ? work : read)(actor, held, dice.random() * hold);
   if (dice.chance(0.4)) return runAndRelease(actor, held, task);
@@ -75,7 +83,7 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   if (mode === 'exclusive' && reads > 0 && held.valid && dice.chance(0.3)) {
     process.stopsWorking(held);
     const reading = await process.server(SERVICE).readWriteLock(name).downgrade(held);
-    tracked(actor, label, reading, 'shared', 1, held.fence);
+    tracked(actor, label, reading, 'shared', ONE, held.fence);
     await read(actor, reading, dice.mostlyShort(hold));
     await reading.release();
   }
@@ -106,7 +114,7 @@ function take(
   actor: Actor,
   name: string,
   mode: Mode,
-  permits: number,
+  { weight: permits, of }: Permits,
   workload: ClientWorkload,
 ): Promise<Held | undefined> {
   const server = actor.process.server(SERVICE);
@@ -119,7 +127,7 @@ function take(
       acquire: (options) => lock.acquire(options),
     });
   }
-  const semaphore = server.semaphore(name, { permits: PERMITS });
+  const semaphore = server.semaphore(name, { permits: of });
   return acquireRandomly(actor, workload, isLimited, {
     tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
     acquire: (options) => semaphore.acquire({ ...options, permits }),
@@ -136,7 +144,7 @@ function tracked(
   name: string,
   held: Held,
   mode: Mode,
-  weight: number,
+  { weight, of }: Permits,
   granted = held.fence,
 ): void {
   const { registry, time } = world;
@@ -154,7 +162,7 @@ function tracked(
       lockAttempt.hold === held &&
       lockAttempt.state === 'holds' &&
       process.host.localOf(time.now) < lockAttempt.validUntil,
-    ...(mode === 'exclusive' ? {} : { beside: { mode, weight, limit: PERMITS } }),
+    ...(mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } }),
     get isStolen() {
       return registry.isStolen(attempt) || registry.isTaken(attempt, granted);
     },

@@ -77,3 +77,15 @@ export function acquireRandomly(
   }
   return lock.acquire(limit);
 }
+
+export interface Permits {
+  readonly weight: number;
+  readonly of: number;
+}
+
+/** Chooses how many of up to `max` permits a call takes. A third of the calls state a lower limit, as in a rollout. */
+export function randomPermits(dice: Dice, max: number): Permits {
+  const roll = dice.below(3 * max);
+  const weight = 1 + Math.floor(roll / 3);
+  return { weight, of: roll % 3 === 0 ? Math.max(weight, max - 1) : max };
+}

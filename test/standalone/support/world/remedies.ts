@@ -57,7 +57,8 @@ export async function carryOut(world: World, { command }: RemedyStep): Promise<v
       return;
     case 'resize':
     case 'resume': {
-      const lock = must(await findSemaphore(casContext, name));
+      const stated = command.includes('--stated') ? Number(flag('--stated')) : undefined;
+      const lock = must(await findSemaphore(casContext, name, stated));
       await resize(casContext, lock, verb === 'resume' ? lock.stated : Number(flag('--permits')));
       return;
     }

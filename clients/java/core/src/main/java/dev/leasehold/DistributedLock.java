@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /**
  * An exclusive lock, a read lock or a semaphore. It is immutable: the {@code with} methods return a
- * copy. Waiters are served in order, with the exceptions in docs/guides/locks.md#order.
+ * copy. The callers of one sidecar get it in order, and sidecars take turns: see docs/guides/locks.md#order.
  *
  * <p>It is not reentrant. A thread that acquires a name that it already holds through the same
  * client gets an {@link AlreadyHeldException}. A further permit or read lock is granted if that

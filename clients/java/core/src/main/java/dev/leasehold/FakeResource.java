@@ -87,7 +87,7 @@ final class FakeResource {
     }
 
     boolean permitsDisagree(FakeClaim claim) {
-        return !holders.isEmpty() && holders.get(0).permits() != claim.permits();
+        return !holders.isEmpty() && (holders.get(0).permits() > 0) != (claim.permits() > 0);
     }
 
     private boolean canGrant(FakeClaim claim, long now) {
@@ -98,7 +98,8 @@ final class FakeResource {
         if (lockDelayEnd - now > 0) return false;
         if (claim.parameters.containsKey("atLeast") && atLeastEnd - now > 0) return false;
         if (claim.isReader()) return holders.stream().allMatch(FakeClaim::isReader);
-        return holders.size() < Math.max(1, claim.permits());
+        int limit = holders.stream().mapToInt(FakeClaim::permits).reduce(claim.permits(), Math::min);
+        return holders.size() < Math.max(1, limit);
     }
 
     private void grant(FakeClaim claim, long now) {

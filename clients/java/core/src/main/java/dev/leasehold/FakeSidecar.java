@@ -108,7 +108,7 @@ final class FakeSidecar implements Transport {
                 return error(409, "FOREIGN_LEASE", "the name is in use for " + target.resource);
             }
             if (target.permitsDisagree(claim)) {
-                return error(409, "PERMITS_DISAGREE", "the holders of " + target.resource + " state other permits");
+                return error(409, "PERMITS_DISAGREE", target.resource + " cannot be both a lock and a semaphore");
             }
             if (claims.values().stream().filter(other -> other.end == null).count() >= MAX_CLAIMS) {
                 return error(429, "SERVER_LIMIT", "the sidecar already holds or awaits " + MAX_CLAIMS + " locks");

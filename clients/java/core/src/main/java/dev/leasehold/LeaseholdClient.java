@@ -88,7 +88,7 @@ public final class LeaseholdClient {
         return lock(name, Map.of("mode", "read"));
     }
 
-    /** Returns a lock for up to {@code permits} holders. All programs must state the same number. */
+    /** Returns a lock for up to {@code permits} holders. If programs differ, the lowest number applies. */
     public DistributedLock semaphore(String name, int permits) {
         if (permits < 1 || permits > MAX_PERMITS) {
             throw new IllegalArgumentException("permits must be from 1 to " + MAX_PERMITS + ", but is " + permits);
