@@ -40,6 +40,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'a semaphore that three busy replicas share, also through the sidecar, compared with redis-semaphore (needs Redis); further arguments such as 10x20 set the permits and the milliseconds of work',
     () => import('./permits/measure.ts'),
   ],
+  rate: ["the manual's rate limit in three busy replicas", () => import('./permits/rate.ts')],
   server: [
     'the lock server compared with Redis, PostgreSQL, Curator and etcd (needs them, a JDK and Maven); further arguments select scenarios',
     () => import('./lock-server/measure.ts'),
