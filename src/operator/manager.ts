@@ -48,8 +48,8 @@ export interface ManagerOptions {
 }
 
 /**
- * Runs the informers on every replica, and the controllers on the replica that is the leader. {@link run} is the
- * operator's main loop.
+ * Runs the informers and the session controller on every replica, and the other controllers on the replica that is the
+ * leader. {@link run} is the operator's main loop.
  */
 export class Manager {
   readonly cache: Cache;
@@ -57,11 +57,18 @@ export class Manager {
   readonly monitor: WorkMonitor;
   readonly #context: Context;
   readonly #garbageCollector: GarbageCollector;
+  readonly #sessions: SessionController;
+  #isLeading = false;
   /** Returns the controllers for one term as leader, in the order in which they start. */
   readonly #controllers: () => Controller[];
 
   constructor(options: ManagerOptions) {
-    const report = deduplicateDoubts(options.report);
+    const reportOnce = deduplicateDoubts(options.report);
+    // Each replica reports its own revocations. All replicas see what follows from them, so only the leader reports that.
+    const report: ManagerOptions['report'] = (item) => {
+      if (this.#isLeading || (item.type !== 'settled' && item.type !== 'doubtful'))
+        reportOnce(item);
+    };
     const namespaces = options.namespaces ?? [undefined];
     const liveness = new Liveness(options.clock);
     const requests = liveness.observe(options.requests);
@@ -83,11 +90,11 @@ export class Manager {
     const garbageCollector = new GarbageCollector(context, sessions);
     const lockEvents = new LockEventController(context);
     this.#garbageCollector = garbageCollector;
+    this.#sessions = sessions;
 
     // To add a controller, create a folder in `controllers` and add one line here.
     this.#controllers = () => [
       new LockController(context),
-      sessions,
       new TermController(context),
       new LostNodeController(context),
       ...(options.leaderLabel ? [new LeaderLabelController(context)] : []),
@@ -118,7 +125,7 @@ export class Manager {
     const stopInformers = new AbortController();
     const informersFailed = new AbortController();
     const informers = Promise.all([
-      this.runInformers(stopInformers.signal),
+      this.runReplica(stopInformers.signal),
       this.#releaseDeadLeaders(election, namespace, stopInformers.signal),
     ]);
     // After an unexpected error in an informer, shut down cleanly so that another replica takes over.
@@ -149,15 +156,24 @@ export class Manager {
     await informers;
   }
 
-  /** Keeps the cache up to date until the signal aborts. Standby replicas do so too, to take over with a warm cache. */
-  runInformers(signal: AbortSignal): Promise<void> {
-    return this.cache.run(signal);
+  /**
+   * Keeps the cache up to date and revokes dead sessions, until the signal aborts. Standby replicas do so too: a Pod and
+   * its sessions can be deleted during the crash delay, so a later leader would find no proof of the death.
+   */
+  async runReplica(signal: AbortSignal): Promise<void> {
+    const revoking = this.cache.waitForSync(signal).then(() => this.#sessions.run(signal));
+    await Promise.all([this.cache.run(signal), revoking]);
   }
 
-  /** Waits for the cache to sync, then runs all controllers until the signal aborts. */
+  /** Waits for the cache to sync, then runs the controllers of the leader until the signal aborts. */
   async runControllers(signal: AbortSignal): Promise<void> {
-    await this.cache.waitForSync(signal);
-    await Promise.all(this.#controllers().map((controller) => controller.run(signal)));
+    this.#isLeading = true;
+    try {
+      await this.cache.waitForSync(signal);
+      await Promise.all(this.#controllers().map((controller) => controller.run(signal)));
+    } finally {
+      this.#isLeading = false;
+    }
   }
 
   /** Runs on every replica, because only a standby can release the Lease of the operator's own dead leader. */

@@ -4,6 +4,7 @@ import { installOperator, leadingOperator, revocations } from '../../harness/pod
 import { LONG_TTL, expectNoTtl, holderAndWaiter, nextHolder } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
+const LONG_TTL_MS = parseInt(LONG_TTL.TTL) * 1_000;
 const world = useWorld();
 
 function report(what: string, from: number, to: number): void {
@@ -80,5 +81,22 @@ describe("when the lock holder's container is killed", () => {
     expect(next.pod).toBe(waiter);
     expectNoTtl(world());
     await revocations(world(), 1);
+  });
+
+  test('the lock is handed over if its Pod and the leading operator are deleted during the crash delay', async () => {
+    await installOperator(world());
+    const { holder, waiter } = await holderAndWaiter(world(), LONG_TTL);
+    const leader = await leadingOperator(world());
+    const killedAt = await world().killContainer(holder.pod);
+    await world().deletePod(holder.pod);
+    // Kubernetes removes the Pod, and with it the session, after the kubelet has reported the end of the container.
+    await world().kubectl('wait', 'pod', holder.pod, '--for', 'delete', '--timeout', '150s');
+    await world().deletePod(leader);
+    const next = await nextHolder(world(), holder);
+    report('from SIGKILL to the next holder, across a handover of the operator', killedAt, next.at);
+
+    expect(next.pod).toBe(waiter);
+    expect(next.at - killedAt).toBeLessThan(LONG_TTL_MS);
+    expectNoTtl(world());
   });
 });

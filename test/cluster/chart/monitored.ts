@@ -84,7 +84,7 @@ export class MonitoredWorld extends OperatorWorld {
       jobLocks: true,
     });
     metrics.observe(operator);
-    void operator.runInformers(stopping.signal);
+    void operator.runReplica(stopping.signal);
     const lead = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
       metrics.leads(true);
       try {

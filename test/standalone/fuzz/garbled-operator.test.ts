@@ -46,7 +46,7 @@ describe('with corrupted API responses,', () => {
         leaderLabel: true,
       });
       const stopping = new AbortController();
-      const watching = operator.runInformers(stopping.signal);
+      const watching = operator.runReplica(stopping.signal);
       const leading = operator.runControllers(stopping.signal);
 
       const [first, second, third] = await Promise.all(['a', 'b', 'c'].map((it) => world.pod(it)));

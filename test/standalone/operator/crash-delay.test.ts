@@ -66,17 +66,39 @@ it('the deletion of the Pod and its session neither shortens nor extends the del
   expect(await takeoverSeconds(from)).toEqual([3, 3]);
 });
 
-it('an operator that stops leading during the delay writes nothing', async () => {
-  const { pod } = await contested('a');
-  const stopping = new AbortController();
+it('a standby keeps the proof if the leader stops while the Pod is deleted', async () => {
+  const standby = world.operator();
+  const { pod, takeoverSeconds } = await contested('a', 300);
+  const from = world.time.now;
+  await world.die(pod);
+  await world.time.advance(500);
+  await world.deletePod(pod);
+  await world.time.advance(500);
   operator.stop();
-  const { operator: next } = world.operator();
-  await world.time.advance(1_000);
-  const leading = next.runControllers(stopping.signal);
+  standby.lead();
+  // The new leader counts the delay of a term again.
+  expect(await takeoverSeconds(from)).toEqual([3, 4]);
+});
+
+it('two replicas report a death once', async () => {
+  const standby = world.operator();
+  const { pod, takeoverSeconds } = await contested('a');
+  await world.die(pod);
+  expect(await takeoverSeconds()).toEqual([3, 3]);
+  await world.time.advance(5_000);
+  const types = [...operator.reports, ...standby.reports].map(({ type }) => type);
+  expect(types.filter((type) => type !== 'acquired').sort()).toEqual([
+    'released',
+    'revoked',
+    'settled',
+  ]);
+});
+
+it('an operator that stops during the delay writes nothing', async () => {
+  const { pod } = await contested('a');
   await world.die(pod);
   await world.time.advance(1_000);
-  stopping.abort();
-  await world.time.settled(leading, 0);
+  operator.stop();
   await world.time.advance(5_000);
   expect(world.isRevoked(pod)).toBe(false);
   expect(world.lease('a-leader')?.spec?.holderIdentity).toMatch(/^a_/);

@@ -276,7 +276,7 @@ export class OperatorWorld {
       ...options,
     });
     const stopping = new AbortController();
-    void operator.runInformers(stopping.signal);
+    void operator.runReplica(stopping.signal);
     return {
       operator,
       reports,

@@ -50,14 +50,14 @@ describe('the operator', () => {
     await world.time.settled(next, SOON_MS);
   });
 
-  it('syncs its cache but revokes nothing while it is on standby', async () => {
+  it('revokes a dead session while it is on standby, and reports only that', async () => {
     const standby = world.operator();
     const { holder } = await world.holderAndWaiter();
     await world.die(holder);
     await world.time.advance(SOON_MS);
     expect(standby.operator.cache.synced).toBe(true);
-    expect(world.isRevoked(holder)).toBe(false);
-    expect(standby.reports).toEqual([]);
+    expect(world.isRevoked(holder)).toBe(true);
+    expect(standby.reports).toMatchObject([{ type: 'revoked' }]);
   });
 
   it("removes a revoked session's lock entry that a delayed request adds after the revocation", async () => {

@@ -41,11 +41,12 @@ describe(
       return { world, waits: Promise.all(waiting), end };
     }
 
-    it('if the operator becomes leader after the containers have terminated', async () => {
+    it('if the operator starts after the containers have terminated', async () => {
       const { world, waits, end } = await given();
-      const { reports, lead } = world.operator();
       await end();
-      lead();
+      // An operator that has not seen the termination itself also needs a missed renewal.
+      await world.time.advance(8_000);
+      const { reports } = world.leader();
       await world.time.settled(waits, CRASH_DELAY_MS + SOON_MS);
       await world.time.advance(10_000);
       const order = revocations(reports).map(({ proof }) => proof?.pod);

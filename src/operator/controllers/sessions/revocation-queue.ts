@@ -55,7 +55,7 @@ export class RevocationQueue {
   /**
    * Queues a revocation. Requires {@link run} to be running.
    *
-   * @returns the result of the revocation; undefined if this replica lost leadership before the revocation started
+   * @returns the result of the revocation; undefined if this replica stopped before the revocation started
    */
   add(revocation: Revocation): Promise<boolean | undefined> {
     return new Promise((end) => {

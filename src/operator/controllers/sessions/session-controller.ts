@@ -7,6 +7,7 @@ import {
   type Lease,
 } from '../../../protocol/lease.ts';
 import { isSessionRevoked } from '../../../protocol/session-lease.ts';
+import { unlessAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';
 import type { SessionRef } from '../../cache/lock-store.ts';
 import type { ObservedPod } from '../../../protocol/observed-pod.ts';
@@ -109,8 +110,7 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
    * @returns the sessions that could not be revoked, or could not be removed from their locks
    */
   async reclaim(deadSessions: readonly DeadSession[], signal: AbortSignal): Promise<DeadSession[]> {
-    // Stop if this replica is no longer the leader. The next leader starts by listing all sessions, and so finds these
-    // sessions again.
+    // The next leader starts by listing all sessions, and so finds these sessions again.
     if (signal.aborted) return [];
     const { clock, settler } = this.#context;
     const now = clock.now();
@@ -134,7 +134,7 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
     const { clock, lockStore } = this.#context;
     if (delayMs > 0) await pause(clock, delayMs, signal);
     if (signal.aborted) return [];
-    const results = await Promise.all(
+    const revoking = Promise.all(
       deadSessions.map((dead) =>
         this.#revocations.add({
           namespace: dead.session.namespace,
@@ -143,7 +143,9 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
         }),
       ),
     );
-    return deadSessions.filter((_, at) => results[at] === false);
+    // The queue outlives a term, whose sweep must not wait for it.
+    const results = await unlessAborted(revoking, signal);
+    return deadSessions.filter((_, at) => results?.[at] === false);
   }
 
   async #reclaimOne(dead: DeadSession): Promise<boolean> {

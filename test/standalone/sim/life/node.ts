@@ -51,7 +51,7 @@ export class Node {
       namespaces: undefined,
       stuckAfter: STUCK_AFTER,
     });
-    void working.runInformers(stopping.signal);
+    void working.runReplica(stopping.signal);
     void working.runControllers(stopping.signal);
     return () => {
       stopping.abort();

@@ -67,7 +67,7 @@ export class Operators {
     const manager = new Manager({ ...options, podLocks: true });
     const replica = { manager, term: new AbortController() };
     this.#replicas.set(process, replica);
-    manager.runInformers(new AbortController().signal).catch((error: unknown) => world.fail(error));
+    manager.runReplica(new AbortController().signal).catch((error: unknown) => world.fail(error));
     this.#lead(replica);
     return process;
   }
