@@ -52,17 +52,25 @@ export async function runWithHold<T>(
 ): Promise<T> {
   const run = isLiveRun(given) ? given : undefined;
   const hold = run?.untracked ?? given;
-  const lost = outer.find((one) => one.scope.isRunning && !one.hold.valid)?.hold;
-  if (lost) {
-    const message = `the method under ${hold.name} was not started, because the enclosing hold of ${lost.name} was lost; stop the work`;
-    throw new LeaseholdError('LOST', message, { cause: lost.signal.reason });
-  }
+  const loss = enclosingLoss(hold.name, outer);
+  if (loss) throw loss;
   const scope = new WorkScope(hold, [hold, ...outer.map((one) => one.hold)]);
   const call: DecoratedCall = { hold, run, scope, hasSucceeded: false };
   const combined = outer.length === 0 ? given : scopedHold(given, scope, outer);
   const result = await current.run({ calls: [...outer, call], combined }, () => scope.run(work));
   call.hasSucceeded = hold.valid;
   return result;
+}
+
+/** Returns the error for a method under the hold `name`, if an enclosing call has lost its hold. */
+export function enclosingLoss(
+  name: string,
+  outer: readonly DecoratedCall[],
+): LeaseholdError | undefined {
+  const lost = outer.find((one) => one.scope.isRunning && !one.hold.valid)?.hold;
+  if (!lost) return undefined;
+  const message = `the method under ${name} was not started, because the enclosing hold of ${lost.name} was lost; stop the work`;
+  return new LeaseholdError('LOST', message, { cause: lost.signal.reason });
 }
 
 function isLiveRun(hold: Hold): hold is LiveRun {

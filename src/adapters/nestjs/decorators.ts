@@ -9,9 +9,9 @@ import {
   type ScheduledRun,
 } from '../../index.ts';
 import { Background } from './background.ts';
-import { enclosingCalls, runWithHold } from './current-hold.ts';
 import { addDeclaration } from './declarations.ts';
 import { compileNameTemplate } from './lock-name.ts';
+import { runLocked } from './run-locked.ts';
 
 /**
  * A decorator for asynchronous methods. The method's parameters must begin with `Args`, and the method must return a
@@ -49,8 +49,7 @@ export function Locked<Args extends readonly unknown[] = []>(
         : (args: readonly unknown[]) => name(...(args as Args));
     wrapMethod(target, key, descriptor, ({ leasehold }, args, call) => {
       const lock = leasehold.lock(nameOf(args), lockDelay === undefined ? {} : { lockDelay });
-      const outer = enclosingCalls();
-      return lock.run((held) => runWithHold(held, outer, call), options);
+      return runLocked(lock, leasehold.clock, options, call);
     });
   };
 }

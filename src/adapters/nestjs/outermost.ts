@@ -50,7 +50,13 @@ export function orderHooks(modules: ModulesContainer, innermost: object): void {
     );
   }
   for (const module of modules.values()) {
-    if (module.metatype === OutermostModule) module.distance = -Infinity;
-    if (module.metatype === innermost) module.distance = Infinity;
+    if (module.metatype === OutermostModule) place(module, -Infinity);
+    if (module.metatype === innermost) place(module, Infinity);
   }
+}
+
+/** Nest 12.8 and later sort by `hooksPriority` first, and assign it later to global modules and to what they inject. */
+function place(module: { distance: number }, rank: number): void {
+  module.distance = rank;
+  Object.defineProperty(module, 'hooksPriority', { get: () => rank, set: () => undefined });
 }

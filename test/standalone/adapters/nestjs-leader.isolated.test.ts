@@ -404,7 +404,7 @@ describe('a @WhileLeading provider in several modules', () => {
   });
 });
 
-it('the exit names the lock that a @Locked call awaits after a lost term', async () => {
+it('the exit names the lock that a @Locked call awaits during a step-down', async () => {
   @Injectable()
   class Payments {
     @WhileLeading('e')
@@ -418,8 +418,8 @@ it('the exit names the lock that a @Locked call awaits after a lost term', async
   const imports = [LeaseholdModule.forClient(process.leasehold)];
   await (await Test.createTestingModule({ imports, providers: [Payments] }).compile()).init();
   await cluster.advance('1s');
-  process.disconnect();
-  await cluster.advance('20s');
+  void process.leasehold.election('e').resign();
+  await cluster.advance('40s');
   expect(process.events.filter((event) => event.type === 'exiting').map(TEXTS.exiting)).toEqual([
     expect.stringMatching(/waiting for lock account\. .* injected client/),
   ]);

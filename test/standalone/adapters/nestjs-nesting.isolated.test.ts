@@ -105,8 +105,35 @@ describe('stacked and nested decorators', () => {
     const work = vi.fn();
     const call = service.expiring(() => service.locked(work));
     expect(await cluster.settled(outcomeOf(call))).toMatchObject({ code: 'LOST' });
+    await cluster.advance('10s');
     expect(work).not.toHaveBeenCalled();
     expect(cluster.holders('inner')).toEqual([]);
+  });
+
+  it.each([
+    ['while it leads', false],
+    ['during a step-down', true],
+  ])('end the wait for a lock if the term is lost %s', async (_, isSteppingDown) => {
+    const { service, process } = await start('a', Service);
+    await cluster.process('b').leasehold.lock('inner').acquire();
+    const call = outcomeOf(service.stacked(vi.fn()));
+    await cluster.advance('1s');
+    if (isSteppingDown) void process.leasehold.election('leader').resign();
+    process.disconnect();
+    expect(await cluster.settled(call)).toMatchObject({ code: 'LOST' });
+    await cluster.advance('1m');
+    expect(process.events.map(({ type }) => type)).not.toContain('exiting');
+  });
+
+  it('let the wait for a lock finish during a step-down', async () => {
+    const { service, process } = await start('a', Service);
+    await cluster.process('b').leasehold.lock('inner').acquire({ atMost: '4s' });
+    const work = vi.fn();
+    const call = service.stacked(work);
+    await cluster.advance('1s');
+    void process.leasehold.election('leader').resign();
+    await cluster.settled(call);
+    expect(work).toHaveBeenCalledOnce();
   });
 
   it('let a call continue under its own lock after the outer method has returned', async () => {

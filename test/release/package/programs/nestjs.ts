@@ -1,12 +1,49 @@
 import 'reflect-metadata';
 import { once } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
 import { Controller, Get, Injectable, Module, Param } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { Leasehold, type LeaseholdEvent, type ScheduledRun } from 'leasehold';
-import { currentHold, LeaseholdModule, Locked, Scheduled } from 'leasehold/nestjs';
+import {
+  Leasehold,
+  untilAborted,
+  type Leadership,
+  type LeaseholdEvent,
+  type ScheduledRun,
+} from 'leasehold';
+import { currentHold, LeaseholdModule, Locked, Scheduled, WhileLeading } from 'leasehold/nestjs';
+
+@Injectable()
+class Database {
+  state = 'not ready';
+
+  async onApplicationBootstrap(): Promise<void> {
+    await setTimeout(500);
+    this.state = 'open';
+  }
+
+  onModuleDestroy(): void {
+    this.state = 'closed';
+  }
+}
+
+@Module({ providers: [Database], exports: [Database] })
+class DatabaseModule {}
 
 @Injectable()
 class Reports {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  @WhileLeading(`mail-${String(process.pid)}`)
+  async send({ signal }: Leadership): Promise<void> {
+    console.log(`at the start, the database is ${this.#database.state}`);
+    await untilAborted(signal);
+    console.log(`at the stop, the database is ${this.#database.state}`);
+  }
+
   @Scheduled('report', { cron: '* * * * * *', atMost: '5s' })
   write({ tick }: ScheduledRun): void {
     console.log(`tick ${tick.toISOString()}`);
@@ -40,7 +77,10 @@ function onEvent(event: LeaseholdEvent): void {
 }
 
 @Module({
-  imports: [LeaseholdModule.forRootAsync({ useFactory: () => ({ onEvent }) })],
+  imports: [
+    DatabaseModule,
+    LeaseholdModule.forRootAsync({ isGlobal: true, useFactory: () => ({ onEvent }) }),
+  ],
   providers: [Reports],
   controllers: [Invoices],
 })
