@@ -22,7 +22,7 @@ export function startOperator(cluster: Cluster, failed: (error: unknown) => void
   });
   const stopping = new AbortController();
   const { signal } = stopping;
-  const running = Promise.all([manager.runInformers(signal), manager.runControllers(signal)]).catch(
+  const running = Promise.all([manager.runReplica(signal), manager.runControllers(signal)]).catch(
     failed,
   );
   return {

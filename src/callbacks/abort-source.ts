@@ -13,6 +13,13 @@ export const MAX_RETAINED_SIGNALS = 1_000;
 /** A recount inspects all of these signals, so a full source repeats it only after this many calls. */
 const CALLS_PER_RECOUNT = 100;
 
+const reasons = new WeakSet<object>();
+
+/** Whether leasehold has aborted some callback with this error. Nested work may reject with that of an enclosing one. */
+export function isAbortReason(error: object): boolean {
+  return reasons.has(error);
+}
+
 /**
  * Aborts the signals that derive from it, and lets the garbage collector take the unused ones: a source may outlive
  * millions of them.
@@ -89,6 +96,7 @@ export class AbortSource {
 
   abort(reason: Error): void {
     this.#reason ??= reason;
+    if (this.#protection) reasons.add(reason);
     this.#controller?.abort(reason);
     this.seal();
   }

@@ -1,6 +1,7 @@
 import type { Deps } from '../util/deps.ts';
 import { isError, isLeaseholdError, textOf, unlessThrown } from '../util/errors.ts';
 import type { LeaseholdEvent } from '../util/events.ts';
+import { isAbortReason } from './abort-source.ts';
 import type { Wait } from './task-tracker.ts';
 
 /** The grace period after `atMost`, in which the work of a lock or job can still stop cleanly. */
@@ -139,6 +140,7 @@ export class StopMonitor {
 export function isAbort(error: unknown, reason: unknown, depth = 0): boolean {
   if (error === reason) return true;
   if (typeof error !== 'object' || error === null || depth === MAX_CAUSES) return false;
+  if (isAbortReason(error)) return true;
   // The work's own calls of the client, such as `publish()`, fail with these codes when its hold ends.
   if (isLeaseholdError(error)) return ['ABORTED', 'CLOSED', 'LOST'].includes(error.code);
   const { name, cause } = error as Partial<Error>;

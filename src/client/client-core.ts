@@ -65,7 +65,7 @@ export interface ClientSettings {
   readonly network?: Network;
   readonly onShutdown?: OnShutdown;
   /** For a virtual clock: resolves when nothing advances it, so that `close()` stops waiting for a dead holder. */
-  readonly untilTimeStops?: () => Promise<void>;
+  readonly untilTimeStops?: (() => Promise<void>) | undefined;
 }
 
 export interface ServeOptions {

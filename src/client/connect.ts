@@ -56,6 +56,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Leasehold> 
 
 /** Client options that applications cannot set. */
 export interface InternalOptions {
+  /** See `ClientSettings`. */
+  readonly untilTimeStops?: () => Promise<void>;
   /** Whether an application has called `connect()`, so that errors may recommend its options. */
   readonly isLibrary?: boolean;
   /** Creates the transport to lock servers. The default is direct TLS. */
@@ -73,7 +75,13 @@ export interface InternalOptions {
 export async function connectTo(
   open: () => Promise<Cluster>,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'inCluster' | 'namespace'>,
-  { networkOf, isForOthers = false, isLibrary = false, onRenewal }: InternalOptions = {},
+  {
+    networkOf,
+    isForOthers = false,
+    isLibrary = false,
+    onRenewal,
+    untilTimeStops,
+  }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
@@ -133,6 +141,7 @@ export async function connectTo(
         restAfter,
         isPermitted,
         isForOthers,
+        untilTimeStops,
         untilAllClosed,
         onShutdown: onShutdownSignal,
         principal: new Principal(claims?.uid),

@@ -1,6 +1,6 @@
 import type { ExitPolicy } from '../util/deps.ts';
 import { limitOf, secondsHint, textOfDuration, type Duration } from '../util/duration.ts';
-import { invalid, unlessThrown } from '../util/errors.ts';
+import { invalid, LeaseholdError, unlessThrown } from '../util/errors.ts';
 import { explainExit } from './exit-warning.ts';
 import { TEXTS } from './log.ts';
 
@@ -9,8 +9,13 @@ const DEFAULT_STEP_DOWN_MS = 30_000;
 const MIN_STEP_DOWN_MS = 1_000;
 
 const exitProcess: ExitPolicy['exit'] = (event) => {
-  explainExit(TEXTS.exiting(event));
-  process.exit(1);
+  const reason = TEXTS.exiting(event);
+  explainExit(reason);
+  if (process.getBuiltinModule('node:worker_threads').isMainThread) process.exit(1);
+  // An exit would end only this thread, and silently. An error reaches the main thread, or else ends the process.
+  // The exit follows in case a listener for `uncaughtException` keeps the thread alive.
+  setImmediate(() => process.exit(1));
+  throw new LeaseholdError(event.isHeld ? 'TIMEOUT' : 'LOST', reason);
 };
 
 /** A breakpoint outlasts any term. Some runtimes do not implement the inspector. */

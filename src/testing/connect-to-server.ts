@@ -1,3 +1,4 @@
+import timers from 'node:timers';
 import { connectTo } from '../client/connect.ts';
 import type { Leasehold } from '../client/leasehold.ts';
 import type { ConnectOptions } from '../client/options.ts';
@@ -10,6 +11,10 @@ import type { ApiServer } from './api-server/api-server.ts';
 import { ownerOf } from '../client/signatures.ts';
 import { checkArguments } from '../util/arguments.ts';
 import { CONNECT_TO_SERVER } from './signatures.ts';
+
+/** Test runners also replace the exports of `node:timers`, so keep the function from before. */
+const realSetTimeout = timers.setTimeout;
+const FAKE_TIMERS_AFTER_MS = 100;
 
 /**
  * Connects to an embedded API server as the admin user, over HTTPS and in real time. If your code calls `connect`
@@ -25,7 +30,20 @@ export async function connectToServer(
   // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
   checkArguments('connectToServer()', CONNECT_TO_SERVER, arguments, ownerOf);
   const metadata = commonMetadata(options, process.env);
-  return connectTo(() => Promise.resolve(clusterOf(server, options.namespace, metadata)), options);
+  const open = (): Promise<Cluster> =>
+    Promise.resolve(clusterOf(server, options.namespace, metadata));
+  return connectTo(open, options, { untilTimeStops: ifTimersAreFake });
+}
+
+/** Resolves only if the test has replaced the timers and does not advance them. `close()` then skips its own waits. */
+function ifTimersAreFake(): Promise<void> {
+  return new Promise((resolve) => {
+    let hasFired = false;
+    setTimeout(() => (hasFired = true), 0);
+    realSetTimeout(() => {
+      if (!hasFired) resolve();
+    }, FAKE_TIMERS_AFTER_MS).unref();
+  });
 }
 
 /** Returns a connection to an embedded API server, authenticated as the admin user. */

@@ -22,6 +22,10 @@ export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.12.0.' },
 
   // The crash delay and the exit
+  { step: 'An interrupted term or run ends at once, and its successor waits.' },
+  { step: 'Nested locks get the crash delay too.' },
+  { step: 'A new campaign resigns the term that a returned callback has kept.' },
+  { step: 'Stuck work in a worker thread ends it by an uncaught error.' },
 
   // Shutdown
 

@@ -89,8 +89,8 @@ export class Election {
    * rejects. If `signal` aborts or the client closes, the call resolves after `work` has ended.
    *
    * `work` must not return before its `signal` aborts. If it does, the call rejects with `INVALID_ARGUMENT`, and this
-   * process keeps the term until {@link Election.resign}, `close()` or its exit, because what `work` has started may
-   * still run. After SIGTERM or SIGINT, a return resigns, and the call resolves.
+   * process keeps the term until {@link Election.resign}, `close()`, its next campaign or its exit, because what `work`
+   * has started may still run. After SIGTERM or SIGINT, a return resigns, and the call resolves.
    *
    * `work` must stop when its `signal` aborts. The next campaign waits for `work`. An error that `work` throws after
    * its signal is reported as event `teardown-failed`. If a webhook, policy or quota rejects a write, the campaign
@@ -270,7 +270,8 @@ export class Election {
 
   async #acquire(options: StandOptions): Promise<Term> {
     this.#checkOpen();
-    if (this.#isCampaigning || this.#term?.valid) {
+    const kept = this.#term?.hasLeftWork ? this.#term : undefined;
+    if (this.#isCampaigning || (this.#term?.valid && !kept)) {
       throw new LeaseholdError(
         'REENTRANT',
         `this client is already a candidate in election ${this.name}: use one run() or acquire() at a time`,
@@ -281,6 +282,8 @@ export class Election {
     const endCandidacy = this.#candidate.retain();
     const { signal, unlink } = linked([options.signal, this.#closing.signal]);
     try {
+      // The program has seen the error of the early return. If the term stayed, no replica would ever work again.
+      if (kept) await unlessAborted(kept.resign(), signal);
       await this.#letOthersGoFirst(signal);
       for (;;) {
         const term = await this.#campaign(options, signal);
@@ -359,6 +362,6 @@ export class Election {
 
 function earlyReturnError(name: string): LeaseholdError {
   return invalid(
-    `the callback of election ${name} has returned before its signal aborted: start the work, await untilAborted(signal), and stop the work in finally. For work that ends, use a lock, or abort the signal that you pass to run(). This process keeps the term until resign(), close() or its exit, because the work may still be running`,
+    `the callback of election ${name} has returned before its signal aborted: start the work, await untilAborted(signal), and stop the work in finally. For work that ends, use a lock, or abort the signal that you pass to run(). This process keeps the term until resign(), close(), its next campaign or its exit, because the work may still be running`,
   );
 }

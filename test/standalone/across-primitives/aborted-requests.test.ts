@@ -109,3 +109,97 @@ test('a test that awaits close() without advancing time does not hang', async ()
   await holder.leasehold.close();
   expect(cluster.holders('x')).not.toContain('holder');
 });
+
+test('a lock in a leader is delayed if its work rejects on the signal of the term', async () => {
+  const inLeader: Run = (client, work) =>
+    client.election('e').run((leadership) => lock(client, () => work(leadership)));
+  const { holder, secondsAfter } = await contest(inLeader, rejects, {}, lock);
+  void holder.leasehold.election('e').resign();
+  expect(await secondsAfter()).toBe(3);
+});
+
+describe.each(Object.entries(RUNS))('with two locks inside %s', (_, run) => {
+  const nested: Run = (client, work) =>
+    run(client, () => client.lock('a').run(() => client.lock('b').run(work)));
+
+  test('the delays run side by side', async () => {
+    const { holder, secondsAfter } = await contest(nested, rejects);
+    void holder.leasehold.close();
+    expect(await secondsAfter()).toBe(3);
+  });
+
+  test('only the outermost call waits, and leaves no lock behind', async () => {
+    const { leasehold } = cluster.process('script');
+    const started = Promise.withResolvers<undefined>();
+    const endedAt: number[] = [];
+    const onEnd = () => void endedAt.push(leasehold.clock.now());
+    const inner: Work = (hold) => {
+      started.resolve(undefined);
+      return rejects(hold);
+    };
+    const call = run(leasehold, () =>
+      leasehold
+        .lock('a')
+        .run(() => leasehold.lock('b').run(inner))
+        .finally(onEnd),
+    );
+    const left = call
+      .then(onEnd, onEnd)
+      .then(() => ['a', 'b'].flatMap((name) => cluster.holders(name)));
+    await cluster.settled(started.promise);
+    const from = leasehold.clock.now();
+    void leasehold.close();
+    expect(await cluster.settled(left)).toEqual([]);
+    expect(endedAt.map((at) => Math.floor((at - from) / 1_000))).toEqual([0, 3]);
+  });
+});
+
+test.each<[string, Run]>([
+  ['term', term],
+  ['run', (client, work) => client.job('x', { every: '1s', atMost: '1h' }).run(work)],
+])('a lost %s does not start again in its process before the delay', async (_, run) => {
+  const holder = cluster.process('holder');
+  const { clock } = holder.leasehold;
+  const [startedAt, abortedAt]: [number[], number[]] = [[], []];
+  void run(holder.leasehold, async (hold) => {
+    startedAt.push(clock.now());
+    await returns(hold);
+    abortedAt.push(clock.now());
+    holder.reconnect();
+    await rejects(hold);
+  });
+  await cluster.advance('5s');
+  holder.disconnect();
+  await cluster.advance('1m');
+  expect(Number(startedAt[1]) - Number(abortedAt[0])).toBeGreaterThanOrEqual(3_000);
+});
+
+test.each<[string, Run]>([
+  ['term', term],
+  ['run', (client, work) => client.job('x', { every: '1s', atMost: '1h' }).run(work)],
+])('a %s stores its delay, so that its process can end at once', async (_, run) => {
+  const { holder, secondsAfter } = await contest(run, rejects);
+  void holder.leasehold.close();
+  await cluster.advance('100ms');
+  holder.crash();
+  expect(await secondsAfter()).toBe(3);
+});
+
+test('work that is stuck behind a nested lock still exits', async () => {
+  const stuck: Run = (client, work) => term(client, () => client.lock('a').run(work));
+  const { holder } = await contest(stuck, () => new Promise(() => undefined));
+  holder.disconnect();
+  await cluster.advance('30s');
+  expect(holder.events).toContainEqual(expect.objectContaining({ type: 'exiting', name: 'x' }));
+});
+
+test.each(Object.entries(RUNS))(
+  'close() in an outage does not blame the stopped work of %s',
+  async (_, run) => {
+    const { holder } = await contest(run, returns);
+    holder.disconnect();
+    await cluster.settled(holder.leasehold.close());
+    const types = holder.events.map(({ type }) => type);
+    expect(types.filter((type) => /close-waits|work-stuck|exiting/.test(type))).toEqual([]);
+  },
+);

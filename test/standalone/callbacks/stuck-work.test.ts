@@ -243,6 +243,16 @@ describe('a leader', () => {
     expect(warningsOf(first)).toContain('lost leadership of election x');
   });
 
+  it('has 1 s to stop after a pause that ends just before the takeover', async () => {
+    const { cluster, first } = await working(RUNS.election, hang, true);
+    const leftMs = first.leasehold.election('x').leadership?.validFor ?? NaN;
+    first.pause();
+    await cluster.advance(leftMs + 4_900);
+    first.resume();
+    await cluster.advance('1m');
+    expect(exitsOf(first)).toMatchObject([{ waitedMs: 1_000 }]);
+  });
+
   it('that is unhealthy and stuck exits before its successor leads', async () => {
     let isHealthy = true;
     const run: Run = (client, work) => client.election('x', { health: () => isHealthy }).run(work);

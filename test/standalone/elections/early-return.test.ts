@@ -39,6 +39,16 @@ describe('a callback that returns while leading', () => {
     expect(exits()).toEqual([]);
   });
 
+  it('gives up the term when the process campaigns again', async () => {
+    const { cluster, election, second, exits } = await returned();
+    void election.run(({ signal }) => untilAborted(signal));
+    await cluster.advance('1s');
+    expect(second.leadership?.valid).toBe(true);
+    await cluster.settled(second.close());
+    await cluster.advance('5s');
+    expect([election.leadership?.valid, exits()]).toEqual([true, []]);
+  });
+
   it('keeps the term if a candidate asks for it', async () => {
     await using cluster = new TestCluster();
     const low = cluster.process('low').leasehold.election('x', { priority: 1 });

@@ -3,6 +3,7 @@ import { emitProcessWarning } from '../../../src/client/log.ts';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
+import { pause } from '../../../src/util/clock.ts';
 import { contested } from '../support/world/candidates.ts';
 import { MINUTE, TTL, on } from '../support/world/helpers.ts';
 import { contended } from '../support/world/locked.ts';
@@ -152,3 +153,31 @@ it(
     expect(losses).toEqual([1, 0]);
   },
 );
+
+it('a deadlock is a warning without a logger', async () => {
+  await using cluster = new TestCluster();
+  const [first, second] = [cluster.process('first'), cluster.process('second')];
+  const take = ({ leasehold }: TestProcess, outer: string, inner: string): void => {
+    const nested = async (): Promise<void> => {
+      await pause(leasehold.clock, 1_000);
+      await leasehold.lock(inner).run(work);
+    };
+    void leasehold
+      .lock(outer)
+      .run(nested)
+      .catch(() => undefined);
+  };
+  take(first, 'orders', 'stock');
+  take(second, 'stock', 'orders');
+  await cluster.advance('2m');
+  expect([...warningsOf(first), ...warningsOf(second)].join()).toMatch(/deadlock.*orders/);
+});
+
+it('a leader with another lease duration is a warning without a logger', async () => {
+  await using cluster = new TestCluster();
+  await cluster.settled(cluster.process('first').leasehold.election('x', { ttl: '1m' }).acquire());
+  const second = cluster.process('second');
+  void second.leasehold.election('x').run(work);
+  await cluster.advance('5s');
+  expect(warningsOf(second)).toEqual([expect.stringMatching(/election x.*duration/)]);
+});

@@ -55,3 +55,10 @@ it('the operator honours a stored crashDelay of 0, for a term and for a lock', a
   expect(term.fence).toBeGreaterThan(world.storedToken('term'));
   expect(held.fence).toBeGreaterThan(world.storedToken('x'));
 });
+
+it('the successor of a stored term waits for its crash delay', async () => {
+  const world = await RestoredWorld.open('stored-delays');
+  const [term, seconds] = await world.timed(world.client.election('leader').acquire());
+  expect(Math.floor(seconds)).toBe(3);
+  expect(term.fence).toBeGreaterThan(world.storedToken('term'));
+});

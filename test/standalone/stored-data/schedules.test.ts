@@ -84,3 +84,12 @@ it('a stored missed tick is not caught up', async () => {
   await world.time.advance(DAY_MS);
   expect([missedTicks, ticks]).toEqual([['2026-01-01T00:17:00.000Z'], ['02T00:17']]);
 });
+
+it('the successor of a stored run waits for its crash delay', async () => {
+  const world = await RestoredWorld.open('stored-delays');
+  const ticks = ticksOf(world, 'interrupted', { every: '1s', atMost: '1h' });
+  await world.time.advance(2_500);
+  expect(ticks).toEqual([]);
+  await world.time.advance(1_500);
+  expect(ticks).not.toEqual([]);
+});

@@ -17,6 +17,7 @@ import type { OwnerReference } from '../../../../src/protocol/lease.ts';
 import { MARGIN } from '../../../../src/protocol/validity.ts';
 import { Session } from '../../../../src/session/session.ts';
 import type { Random } from '../../../../src/util/clock.ts';
+import type { ExitPolicy } from '../../../../src/util/deps.ts';
 import type { LeaseholdEvent, Observer } from '../../../../src/util/events.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { Grant } from '../invariants/claims.ts';
@@ -32,6 +33,7 @@ export interface ProcessOptions {
   /** The option `crashDelay`. */
   readonly crashDelayMs?: number | undefined;
   readonly announcer?: Announcer;
+  readonly exitPolicy?: ExitPolicy | undefined;
   /** The application's event handler. */
   readonly onEvent?: Observer;
   /** The speed of the process's clocks; 1 by default. */
@@ -96,7 +98,9 @@ export class VirtualProcess {
       network: world.connections.of(this),
     };
     // Where requests cost the server nothing, fixed renewal times let a test aim its faults at them.
-    const deps = { clock: this.host, random, observe, spreadsRenewals: world.load !== undefined };
+    const spreadsRenewals = world.load !== undefined;
+    const { exitPolicy } = options;
+    const deps = { clock: this.host, random, observe, spreadsRenewals, exitPolicy };
     this.#core = new ClientCore(this.requests, deps, settings, () => undefined);
     this.meter.watch(this.#core.breaker);
   }

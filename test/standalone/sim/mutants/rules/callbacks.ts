@@ -39,8 +39,8 @@ export const callbacks: Rules = {
     rule: 'also a call from its abort listener',
     without: 'A listener saves stale data with a higher token.',
     file: 'src/primitives/hold/run-inside.ts',
-    find: 'enclosing.run(all, () => WorkScope.runAll(scopes, work, keepLocks))',
-    replace: 'WorkScope.runAll(scopes, () => enclosing.run(all, work), keepLocks)',
+    find: 'enclosing.run(all, () => WorkScope.runAll(scopes, work))',
+    replace: 'WorkScope.runAll(scopes, () => enclosing.run(all, work))',
     shownBy,
   },
   'reentrant-call-queues-after-loss': {

@@ -48,8 +48,8 @@ export const elections: Rules = {
     without:
       'After a GitOps prune, a candidate leads before the old leader has noticed the deletion.',
     file: 'src/primitives/election/campaign.ts',
-    find: 'freeAt, deletedTermEndsAt)',
-    replace: 'freeAt)',
+    find: 'freeAt, deletedTermEndsAt, ',
+    replace: 'freeAt, ',
     shownBy: { test: 'test/standalone/elections/deleted-lease.test.ts' },
   },
   'end-notice-ignored': {
