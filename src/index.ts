@@ -25,6 +25,7 @@ export type { HeldAll } from './primitives/hold/held-all.ts';
 export type {
   JobRunStatus,
   JobStatus,
+  UnfinishedTick,
   Status,
   StatusEntry,
   StatusOptions,

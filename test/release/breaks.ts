@@ -32,6 +32,8 @@ export const BREAKS: readonly Break[] = [
   // The redlock adapter
 
   // Jobs
+  { step: '`trigger({ tick })` refuses a tick that has succeeded.' },
+  { step: 'One replica reports a tick that a run blocks.' },
 
   // Semaphores
   { step: 'Different numbers of permits share a semaphore.' },

@@ -1,5 +1,7 @@
 import type { Restarts } from '../../inspect/restarts.ts';
 import { unlessThrown } from '../../util/errors.ts';
+import { handledThrough } from '../../protocol/schedule-ahead.ts';
+import { currentPlan } from '../../protocol/schedule-change.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -83,14 +85,15 @@ export function factsOf(snapshot: Snapshot, subject: SubjectId): Facts | undefin
   return subjectOf(snapshot.view(facts)).kind === kind ? facts : undefined;
 }
 
-function nextTicks({ plan }: ScheduleFacts, at: number): number[] {
+function nextTicks(facts: ScheduleFacts, at: number): number[] {
+  const plan = currentPlan(facts);
   if (!plan) return [];
   const ticks: number[] = [];
   // A manual edit may have made the schedule invalid.
   unlessThrown(() => {
     const all = ticksOf(plan);
     for (
-      let tick = all.next(at);
+      let tick = all.next(Math.max(at, handledThrough(facts)));
       tick !== undefined && ticks.length < NEXT_TICKS;
       tick = all.next(tick)
     ) {

@@ -234,7 +234,11 @@ function jobCells(view: ScheduleView): Cells {
     state: state === 'idle' && hasFailed ? 'failed' : (WORDS[state] ?? state),
     who: (run ?? last)?.process ?? '',
     since: parseTimestamp(state === 'paused' ? pausedSince : (run ?? last)?.began),
-    nextRun: view.paused ? undefined : (parseTimestamp(view.next) ?? undefined),
+    // After the death of its process, nothing shows that another one will run the job.
+    nextRun:
+      view.paused || (run && state !== 'running')
+        ? undefined
+        : (parseTimestamp(view.next) ?? undefined),
     searchTerms: [run?.session, run?.pod, last?.session].join(' '),
   };
 }

@@ -279,7 +279,7 @@ function Choices({
 
 /** Renders the value of one dialog row, and converts timestamps to the viewer's time zone. */
 function renderFact(name: string, text: string): ComponentChildren {
-  if (name === 'state') return withClockTimes(text, now.value);
+  if (name === 'state' || name === 'tick') return withClockTimes(text, now.value);
   const at = TIMESTAMP_FACTS.has(name) ? parseTimestamp(text) : null;
   return at === null ? text : <Timestamp at={at} />;
 }

@@ -259,7 +259,7 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
   const isHealthy = !main && (!problem || problem.tone === 'good');
   const others = page.actions.filter(
     ({ repair, target, attempt, tick }) =>
-      // The button for a tick is beside its run.
+      // The button for a tick is in the list of unfinished ticks.
       tick === undefined &&
       (repair !== main?.repair ||
         target !== main.target ||

@@ -5,6 +5,7 @@ import {
 } from '../../diagnosis/job-timing.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
+import { handledThrough, isAhead } from '../../protocol/schedule-ahead.ts';
 import { unlessThrown } from '../../util/errors.ts';
 
 /** The cached fields of a scheduled job, or of another Lease with the role `state`. */
@@ -16,12 +17,15 @@ export interface CachedJob {
    * Lease is not a job.
    */
   readonly troubles: readonly UpcomingProblem[];
+  /** The time up to which no tick can begin. */
+  readonly handledThrough?: number;
   /** The uid of the session that runs the job now. */
   readonly runningSession?: string | undefined;
 }
 
 /** The longest-lasting problem of one kind among all jobs of a namespace. */
-interface WorstProblem extends Pick<JobProblem, 'kind'> {
+interface WorstProblem {
+  readonly kind: JobProblem['kind'] | 'ahead';
   readonly namespace: string;
   readonly lastsMs: number;
 }
@@ -36,7 +40,8 @@ export function cachedJob(lease: Lease): CachedJob | undefined {
   return unlessThrown(() => {
     const record = parseSchedule(lease);
     const runningSession = record.run?.sessionUid;
-    return { namespace, name, troubles: upcomingProblems(record), runningSession };
+    const troubles = upcomingProblems(record);
+    return { namespace, name, troubles, handledThrough: handledThrough(record), runningSession };
   });
 }
 
@@ -47,13 +52,15 @@ export function cachedJob(lease: Lease): CachedJob | undefined {
  */
 export function worstProblems(jobs: Iterable<CachedJob>, at: number): Iterable<WorstProblem> {
   const worst = new Map<string, WorstProblem>();
-  for (const { namespace, troubles } of jobs) {
-    for (const { kind, since, from } of troubles) {
-      const key = `${namespace}/${kind}`;
-      const lastsMs = at - since;
-      if (at <= from || lastsMs <= (worst.get(key)?.lastsMs ?? 0)) continue;
-      worst.set(key, { namespace, kind, lastsMs });
-    }
+  const add = (problem: WorstProblem): void => {
+    const key = `${problem.namespace}/${problem.kind}`;
+    if (problem.lastsMs > (worst.get(key)?.lastsMs ?? 0)) worst.set(key, problem);
+  };
+  for (const { namespace, troubles, handledThrough: through = 0 } of jobs) {
+    for (const { kind, since, from } of troubles)
+      if (at > from) add({ namespace, kind, lastsMs: at - since });
+    // The Lease does not show when the clock was corrected, so report how long the job still waits.
+    if (isAhead(through, at)) add({ namespace, kind: 'ahead', lastsMs: through - at });
   }
   return worst.values();
 }

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { JobOptions, ScheduledRun } from '../../../src/index.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
-import { client, leaseNames, type Client } from '../../../harness/cluster/helpers.ts';
+import { client, leaseNames, leasePath, type Client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useSharedFixture();
 /**
@@ -120,7 +120,7 @@ test('a job can be paused, triggered and resumed from the CLI', async () => {
 });
 
 test(
-  '`leasehold trigger --tick` runs a past tick, and rejects other times',
+  '`leasehold trigger --tick` runs a past tick once, and rejects other times',
   { tags: 'long' },
   async () => {
     const stop = new AbortController();
@@ -128,8 +128,8 @@ test(
     const job = clients[0]?.leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '1m' });
     await job?.resume();
     const life = job?.run(({ tick }) => ran.resolve(tick), { signal: stop.signal });
-    const trigger = (tick: string) =>
-      fixture().run('trigger', 'yearly', '--tick', tick, '--yes', '-o', 'json');
+    const trigger = (tick: string, ...flags: string[]) =>
+      fixture().run('trigger', 'yearly', '--tick', tick, '--yes', '-o', 'json', ...flags);
     const wrong = await trigger('2020-06-01T00:00:00Z');
     expect(wrong.code).toBe(64);
     expect(wrong.errors).toMatch(/latest\s+tick\s+before\s+it\s+is\s+2020-01-01T00:00/);
@@ -139,7 +139,39 @@ test(
     expect(await ran.promise).toEqual(new Date('2020-01-01T00:00:00Z'));
     const described = await fixture().run('describe', 'yearly');
     expect(described.output).toMatch(/Tick +2020-01-01 00:00:00Z \(repeated by hand\)$/m);
+    await expect
+      .poll(async () => (await job?.status())?.lastRuns, { timeout: 60_000 })
+      .toHaveLength(1);
+    const refused = await trigger('2020-01-01T00:00:00Z');
+    expect([refused.code, JSON.parse(refused.output)]).toMatchObject([81, { result: 'succeeded' }]);
+    expect(refused.errors).toMatch(/has\s+already\s+succeeded[^]*--again/);
+    const repeated = await trigger('2020-01-01T00:00:00Z', '--again');
+    expect(JSON.parse(repeated.output)).toMatchObject({ result: 'began' });
     stop.abort();
     await life;
+  },
+);
+
+test(
+  'the command of `leasehold describe` resets a job that waits for a future tick',
+  { tags: 'long' },
+  async () => {
+    const job = clients[0]?.leasehold.job('ahead', EVERY_SECOND);
+    await job?.tryRun(() => undefined);
+    const { metadata, ...lease } = await fixture().mustLease('ahead');
+    const last = { ...(await annotation('ahead', 'last')), tick: '2100-01-01T00:00:00.000Z' };
+    const annotations = {
+      ...metadata.annotations,
+      'schedule.leasehold.dev/last': JSON.stringify(last),
+    };
+    const { cluster, namespace } = fixture();
+    const edited = { ...lease, metadata: { ...metadata, annotations } };
+    await cluster.expect('PUT', leasePath(namespace, 'ahead'), edited);
+    const running = runs('ahead', EVERY_SECOND, 1);
+    const { output } = await fixture().run('describe', 'ahead');
+    expect(output).toMatch(/^Next .* at 2100-01-01 00:00:01Z$/m);
+    const command = /leasehold (resume ahead --rewind)/.exec(output)?.[1] ?? '';
+    expect(await fixture().run(...command.split(' '), '--yes')).toMatchObject({ code: 0 });
+    expect((await running)[0]?.tick.getUTCFullYear()).toBeLessThan(2100);
   },
 );

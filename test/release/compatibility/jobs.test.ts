@@ -21,36 +21,27 @@ it.concurrent.for(BOTH_WAYS)(
   },
 );
 
-it('the released version neither runs nor retries a repeat, and runs no tick again after a restart', async () => {
+it('a tick that the released version has repeated without success stays unfinished', async () => {
   await using cluster = await MixedCluster.begin('current');
-  const [old, next] = await Promise.all([
-    cluster.join('released', 'old'),
-    cluster.join('current', 'next'),
-  ]);
+  const old = await cluster.join('released', 'old');
   const daily = ticksOf({ every: undefined, cron: DAILY_CRON, timeZone: undefined });
   const tick = new Date(daily.next(Date.UTC(2020, 0)) ?? NaN).toISOString();
-  expect(await old.call('runDaily', 'report')).toBe(true);
-  await old.call('runTicks', 'report', '0s');
+  await old.call('manage', 'report', 'resume');
+  await old.call('runTicks', 'report', '30m');
 
-  const flags = ['--tick', tick, '--yes', '--kubeconfig', cluster.kubeconfig];
-  const trigger = cluster.start('current', 'trigger', 'report', ...flags);
-  await trigger.printed(/The run was requested/);
-  // The run of an ordinary trigger shows that the old replica has seen the request.
-  await old.call('manage', 'report', 'trigger');
-  const triggered = await old.call('ticks', 1);
-  await next.call('runTicks', 'report', '30m');
-  expect(await next.call('ticks', 1)).toEqual([tick]);
-  await trigger.printed(/is running in next/);
-  await next.call('close');
-
-  // The repeat has failed, and has a retry left.
-  const restarted = await cluster.join('released', 'restarted');
-  expect(await restarted.call('failDaily', 'report')).toBe(false);
-  expect(await old.call('ticks', 1)).toEqual(triggered);
+  const connection = ['--kubeconfig', cluster.kubeconfig];
+  const trigger = cluster.start(
+    'current',
+    'trigger',
+    'report',
+    '--tick',
+    tick,
+    '--yes',
+    ...connection,
+  );
+  await trigger.printed(/is running in old/);
+  expect(await old.call('ticks', 1)).toEqual([tick]);
   await old.call('close');
-  await restarted.call('runTicks', 'report', '0s');
-  const current = await cluster.join('current', 'current');
-  await current.call('runTicks', 'report', '0s');
-  expect(await current.call('ticks', 1)).toEqual([tick]);
-  expect(await restarted.call('ticks', 0)).toEqual([]);
+  const described = cluster.start('current', 'describe', 'report', ...connection);
+  await described.printed(new RegExp(`Unfinished ticks\\s+${tick.slice(0, 10)} \\S+ +failed`));
 });

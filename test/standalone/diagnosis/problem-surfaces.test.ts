@@ -158,6 +158,7 @@ const CASES: Record<Kind, readonly Lease[]> = {
   late: [job({})],
   paused: [job({ paused: {} })],
   failing: [job({ last: { ...RUN, outcome: 'failed' } })],
+  ahead: [job({ last: { ...RUN, tick: ago(-9_000), outcome: 'done' } })],
   'job-unreadable': [job({ plan: { v: 2 } })],
   'no-server': server([], 0),
   'partitions-unserved': server(['a-1', 'b-1'], 8),

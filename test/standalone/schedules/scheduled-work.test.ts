@@ -340,7 +340,7 @@ describe('the callback of a job', () => {
     ['an error with a code', Object.assign(new Error(SECRET), { code: 'EPIPE' }), 'Error EPIPE'],
     ['an error with an exit code', Object.assign(new Error(SECRET), { code: 1 }), 'Error 1'],
     ['text as name and code', Object.assign(new Error(), { name: SECRET, code: SECRET }), 'Error'],
-    ['an error of leasehold', new LeaseholdError('LOST', 'x'.repeat(2_000)), 'x'.repeat(512)],
+    ['an error of leasehold', new LeaseholdError('ABORTED', SECRET), 'LeaseholdError ABORTED'],
     ['undefined', undefined, NO_ERROR],
     ['a text', SECRET, NO_ERROR],
     ['a frozen object', Object.freeze({ no: 'paper' }), NO_ERROR],
@@ -369,6 +369,15 @@ describe('the callback of a job', () => {
       expect(a.eventsOf('run-failed')).toHaveLength(2);
     },
   );
+
+  it.each(['LOST', 'EXPIRED'] as const)('that throws %s stores a fixed text', async (code) => {
+    const { world, crew } = new World();
+    crew.work = () => Promise.reject(new LeaseholdError(code, SECRET));
+    crew.start('a');
+    await crew.ticksAfter(UNTIL_FIRST_MS + 1_000);
+    expect(crew.annotation('last')?.message).toMatch(/^a hold /);
+    expect(JSON.stringify(world.store.peek('report'))).not.toContain(SECRET);
+  });
 
   it('is aborted after atMost, and recorded as timed out', async () => {
     const { time, crew } = new World();

@@ -22,6 +22,7 @@ import {
   momentText,
   planFields,
   runFields,
+  unfinishedLines,
 } from '../../output/schedule-lines.ts';
 import { counted, durationText, formatIfSet, printable } from '../../../cli-runtime/output/text.ts';
 import {
@@ -110,10 +111,9 @@ function* scheduleLines(view: ScheduleView): Generator<string> {
   yield '';
   yield* fieldLines(lastFields(view.last));
   const earlier = earlierLines(view);
-  if (earlier.length === 0) return;
-  yield '';
-  yield 'Earlier runs';
-  yield* earlier;
+  if (earlier.length > 0) yield* ['', 'Earlier runs', ...earlier];
+  const unfinished = unfinishedLines(view);
+  if (unfinished.length > 0) yield* ['', 'Unfinished ticks', ...unfinished];
 }
 
 function* serverLines(view: LockServerView): Generator<string> {

@@ -22,6 +22,7 @@ const CHECK_OF = {
   late: 'stuck',
   paused: 'stuck',
   failing: 'stuck',
+  ahead: 'stuck',
   'job-unreadable': 'stuck',
   deadlock: 'deadlock',
   'session-missing': 'locks',

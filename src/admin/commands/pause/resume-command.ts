@@ -5,6 +5,9 @@ import type { PauseFlags } from './run.ts';
 const MANUAL = `
 The job runs at its next scheduled time. Skipped runs are not caught up.
 
+If a clock was ahead, the job waits until that time. --rewind removes the future
+times from its Lease. A tick that has run early then runs again when it is due.
+
 A lock that was paused with 'leasehold resize --permits 0' admits waiters again,
 up to the limit that is configured in the programs that use it.
 
@@ -23,7 +26,8 @@ export function addResumeCommand(program: Command): void {
     .summary('resume a paused job or lock')
     .description('Resumes a paused scheduled job or lock.')
     .usage('NAME [options]')
-    .argument('<name>', 'the job or lock');
+    .argument('<name>', 'the job or lock')
+    .option('--rewind', 'forget the future ticks that a wrong clock has stored');
   addRepair(
     command,
     MANUAL,

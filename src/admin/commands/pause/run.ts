@@ -11,10 +11,12 @@ import { pauseText } from '../../output/schedule-lines.ts';
 import type { RepairFlags } from '../../repair/options.ts';
 import { repair, type RepairRun } from '../../repair/repair-run.ts';
 import { resumeLock } from '../resize/run.ts';
+import { rewindJob } from './rewind.ts';
 import { type JobAction, withJob, show, reportDeleted } from '../../repair/jobs.ts';
 
 export interface PauseFlags extends RepairFlags {
   readonly reason?: string;
+  readonly rewind?: boolean;
 }
 
 /** `leasehold pause` and `leasehold resume`. The latter also resumes a paused lock. */
@@ -27,7 +29,7 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
       ...(isPause ? { reason: given } : {}),
     });
     if (isPaused(record) === isPause) return reportAlready(run, name, isPause, record);
-    show(run, name, { record, now });
+    await show(run, name, { record, now });
     run.paragraph(
       isPause
         ? 'Scheduled runs are skipped until you resume the job. A run in progress continues.'
@@ -59,6 +61,7 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
   return repair(flags, async (run) => {
     const read = unlessNotFound(await run.casContext.api.get(leaseName(name).lease), `job ${name}`);
     const lock = recordIn(read?.body);
+    if (flags.rewind) return withJob(run, name, (_, job) => rewindJob(run, name, job));
     if (!lock) return withJob(run, name, onJob);
     if (!isPause) return resumeLock(run, name, lock);
     throw new LeaseholdError(

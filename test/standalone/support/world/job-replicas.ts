@@ -1,20 +1,26 @@
 import { onTestFinished } from 'vitest';
-import { diagnoseJob, type ScheduleProblem } from '../../../../src/diagnosis/jobs.ts';
 import {
   untilAborted,
   type JobOptions,
+  type JobStatus,
   type LeaseholdEvent,
   type ScheduledJob,
   type ScheduledRun,
 } from '../../../../src/index.ts';
+import { Diagnosis, type LeaseProblem } from '../../../../src/inspect/diagnosis.ts';
+import { factsOf } from '../../../../src/inspect/facts.ts';
+import { Snapshot } from '../../../../src/inspect/snapshot.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { parseSchedule, type ScheduleRecord } from '../../../../src/protocol/schedule.ts';
 import { TestCluster, type TestProcess } from '../../../../src/testing/index.ts';
+import { pause } from '../../../../src/util/clock.ts';
 
 interface ReplicaOptions extends Partial<JobOptions> {
   readonly ttl?: number;
   /** Makes each run last until its signal aborts. */
   readonly isSlow?: boolean;
+  /** The work of a run, after its tick was noted. */
+  readonly work?: (run: ScheduledRun, sleep: (ms: number) => Promise<void>) => unknown;
 }
 
 interface Replica {
@@ -38,13 +44,16 @@ export class JobReplicas {
   }
 
   create(overrides: ReplicaOptions = {}): Replica {
-    const { ttl = 300_000, isSlow, ...options } = { ...this.#defaults, ...overrides };
+    const { ttl = 300_000, isSlow, work: act, ...options } = { ...this.#defaults, ...overrides };
     const process = this.cluster.process(`replica${String(this.#processes.length + 1)}`, { ttl });
     this.#processes.push(process);
-    const job = process.leasehold.job('report', { cron: '0 1 * * *', atMost: '10m', ...options });
-    const work = async ({ tick, signal }: ScheduledRun): Promise<void> => {
+    const nightly = options.every === undefined && { cron: '0 1 * * *' };
+    const job = process.leasehold.job('report', { ...nightly, atMost: '10m', ...options });
+    const work = async (run: ScheduledRun): Promise<void> => {
+      const { tick, signal } = run;
       this.ticks.push(tick.toISOString().slice(8, 16));
       if (isSlow) await untilAborted(signal);
+      await act?.(run, (ms) => pause(process.leasehold.clock, ms));
     };
     return { process, job, work };
   }
@@ -82,8 +91,27 @@ export class JobReplicas {
     return parseSchedule(this.cluster.handler.store.get('leases', 'default/report') as Lease);
   }
 
-  problems(): ScheduleProblem[] {
-    const job = { namespace: 'default', name: 'report', unreadable: undefined };
-    return diagnoseJob({ ...this.record(), ...job }, this.#clock.wall());
+  /** What `doctor`, `describe` and the dashboard see. The job is the first Lease. */
+  snapshot(): Snapshot {
+    const { lease, run } = this.record();
+    const session = run && this.cluster.handler.store.get('leases', `default/${run.session}`);
+    const leases = session ? [lease, session as Lease] : [lease];
+    return new Snapshot(leases.map(factsOf), this.#clock.wall());
+  }
+
+  problems(): LeaseProblem[] {
+    const snapshot = this.snapshot();
+    return snapshot.facts.slice(0, 1).flatMap((job) => new Diagnosis(snapshot).of(job));
+  }
+
+  /** The job's status, as a new process reads it. */
+  status(): Promise<JobStatus> {
+    return this.cluster.settled(this.create().job.status());
+  }
+
+  /** The unfinished ticks, such as `01T01:00 missed`, the latest first. */
+  async unfinished(): Promise<string[]> {
+    const { unfinishedTicks } = await this.status();
+    return unfinishedTicks.map(({ tick, outcome }) => `${tick.slice(8, 16)} ${outcome}`);
   }
 }

@@ -8,6 +8,7 @@ import { deleteRevokedSession, revoke, settleLocks } from '../../../../src/sessi
 import type { RemedyStep } from '../../../../src/diagnosis/problem.ts';
 import { writeReleaseRequests } from '../../../../src/primitives/lock/release-request.ts';
 import { findSemaphore, resize } from '../../../../src/primitives/lock/resize.ts';
+import { rewind } from '../../../../src/primitives/schedule/pause-and-trigger.ts';
 import { readSession } from '../../../../src/session/liveness/session-state.ts';
 import { must, sleep } from './helpers.ts';
 import { adminTools } from './tools.ts';
@@ -57,6 +58,10 @@ export async function carryOut(world: World, { command }: RemedyStep): Promise<v
       return;
     case 'resize':
     case 'resume': {
+      if (command.includes('--rewind')) {
+        await rewind(casContext, name, world.controlPlane.wall());
+        return;
+      }
       const stated = command.includes('--stated') ? Number(flag('--stated')) : undefined;
       const lock = must(await findSemaphore(casContext, name, stated));
       await resize(casContext, lock, verb === 'resume' ? lock.stated : Number(flag('--permits')));
