@@ -22,6 +22,7 @@ const SCENARIOS = [
   'rollouts',
   'extending',
   'stalled',
+  'tick-fates',
 ];
 
 // Runs one seed of each scenario. `replay.cluster.test.ts` and `npm run sim` run more seeds.

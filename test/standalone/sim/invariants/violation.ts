@@ -48,6 +48,8 @@ export type Invariant =
   | 'tick-twice'
   /** No tick is skipped while no faults are injected. */
   | 'tick-missed'
+  /** Each due tick has succeeded, is unfinished or was paused, and all views agree on that. */
+  | 'tick-fate'
   | 'tick-unasked'
   | 'tick-given-up'
   /** Each addition to a counter, and each countdown of a latch, is applied exactly once. */

@@ -5,7 +5,7 @@ import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { Violation } from '../invariants/violation.ts';
 import { ClusterRequests } from '../world/cluster-requests.ts';
 import type { Dice } from '../world/dice.ts';
-import type { VirtualProcess } from '../world/process.ts';
+import type { ProcessOptions, VirtualProcess } from '../world/process.ts';
 import { seeded } from '../../../../harness/util/random.ts';
 import type { World } from '../world/world.ts';
 import { CONTAINER, Kubelet, type Pod } from './kubelet.ts';
@@ -60,9 +60,21 @@ export class Node {
     };
   }
 
-  process(name: string, { name: identity, uid, skew }: Pod, ttl: number): VirtualProcess {
+  onLeaseWrite(listener: (lease: Lease) => void): void {
+    this.#handler.store.subscribe(({ storage, object }) => {
+      if (storage === 'leases') listener(object as Lease);
+    });
+  }
+
+  process(
+    name: string,
+    { name: identity, uid, skew }: Pod,
+    ttl: number,
+    options: ProcessOptions = {},
+  ): VirtualProcess {
     const world = this.#world;
     return world.process(name, {
+      ...options,
       ttl,
       identity,
       skew,

@@ -22,6 +22,7 @@ import { reservations } from './reservations.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
+import { tickFates } from './tick-fates.ts';
 
 /** Scenarios that run only if they are selected by name. */
 const OPT_IN_SCENARIOS: readonly Scenario[] = [
@@ -48,6 +49,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   shards,
   shared,
   stalled,
+  tickFates,
 ];
 
 /** Returns the scenario with this name. If `name` is undefined, the seed selects the scenario. */

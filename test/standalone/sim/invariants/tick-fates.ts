@@ -1,0 +1,118 @@
+import { actionsOf } from '../../../../src/dashboard/server/actions.ts';
+import type { Lease } from '../../../../src/protocol/lease.ts';
+import type { JobStatus } from '../../../../src/protocol/status.ts';
+import { described } from '../../support/leases.ts';
+import { factsOf } from '../../../../src/inspect/facts.ts';
+import { Snapshot } from '../../../../src/inspect/snapshot.ts';
+import { Violation } from './violation.ts';
+
+/** The stored fields that the checker reads. It does not use the parser or the list that it checks. */
+interface Stored {
+  readonly attempt?: string;
+  readonly tick?: string;
+  readonly repeat?: { readonly tick: string };
+  readonly request?: string;
+  readonly outcome?: string;
+  readonly message?: string;
+  readonly since?: string;
+  readonly until?: string;
+}
+
+function stored(lease: Lease | undefined, part: string): Stored | undefined {
+  const text = lease?.metadata.annotations?.[`schedule.leasehold.dev/${part}`];
+  return text === undefined ? undefined : (JSON.parse(text) as Stored);
+}
+
+/** NaN for a triggered run without a tick. */
+function tickOf({ tick, repeat, request }: Stored): number {
+  return Date.parse((request === undefined ? tick : repeat?.tick) ?? '');
+}
+
+/** Checks that each due tick of a job has succeeded, is listed as unfinished, or fell into a pause, and only one of these. */
+export class FateChecker {
+  #lease: Lease | undefined;
+  /** The outcome of each tick's latest run. A complete run is `done`. */
+  readonly #outcomes = new Map<number, string>();
+  readonly #worked = new Set<number>();
+  /** Maps the start of each pause to its end. */
+  readonly #pauses = new Map<number, number>();
+
+  /** The latest tick whose run has ended. */
+  get latestTick(): number {
+    return Math.max(0, ...this.#outcomes.keys());
+  }
+
+  onWork(tick: number): void {
+    this.#worked.add(tick);
+  }
+
+  /** @throws Violation `tick-twice` if a repeat begins for a tick that has succeeded */
+  onWrite(lease: Lease): void {
+    const [run, last, paused] = ['run', 'last', 'paused'].map((part) => stored(lease, part));
+    const isNewRun = run?.attempt !== stored(this.#lease, 'run')?.attempt;
+    const isRetry = run !== undefined && run.request === last?.request;
+    if (run?.repeat && isNewRun && !isRetry && this.#outcomes.get(tickOf(run)) === 'done')
+      throw new Violation('tick-twice', `${run.repeat.tick} is repeated after its success`);
+    this.#lease = lease;
+    if (paused?.since)
+      this.#pauses.set(
+        Date.parse(paused.since),
+        paused.until ? Date.parse(paused.until) : Infinity,
+      );
+    if (!last?.outcome || Number.isNaN(tickOf(last))) return;
+    const isComplete = last.outcome === 'stopped' && last.message === undefined;
+    this.#outcomes.set(tickOf(last), isComplete ? 'done' : last.outcome);
+  }
+
+  /**
+   * @param status - read while no run is in progress
+   * @throws Violation `tick-fate`
+   */
+  check(due: readonly number[], status: JobStatus): void {
+    const listed = new Map(
+      status.unfinishedTicks.map((one) => [Date.parse(one.tick), one.outcome]),
+    );
+    const oldest = status.forgottenTicks > 0 ? Math.min(...listed.keys()) : -Infinity;
+    for (const tick of new Set([...due, ...listed.keys(), ...this.#outcomes.keys()])) {
+      const shown = listed.get(tick);
+      const fate = this.#fateOf(tick);
+      const isUnlisted = fate === 'done' || fate === 'paused' || tick < oldest;
+      if (shown === (isUnlisted ? undefined : fate)) continue;
+      const text = `${new Date(tick).toISOString()} is ${fate}, and listed as ${shown ?? 'nothing'}`;
+      throw new Violation('tick-fate', text);
+    }
+    this.#checkViews(status);
+  }
+
+  #fateOf(tick: number): string {
+    const outcome = this.#outcomes.get(tick);
+    if (outcome !== undefined) return outcome;
+    if (this.#worked.has(tick)) return 'run without an outcome';
+    const isPaused = [...this.#pauses].some(([since, until]) => since < tick && tick <= until);
+    return isPaused ? 'paused' : 'missed';
+  }
+
+  #checkViews({ unfinishedTicks, serverTime }: JobStatus): void {
+    const snapshot = new Snapshot(
+      this.#lease ? [factsOf(this.#lease)] : [],
+      Date.parse(serverTime),
+    );
+    const lines = described(snapshot);
+    const from = lines.indexOf('Unfinished ticks');
+    const views = {
+      describe: (from < 0 ? [] : lines.slice(from)).flatMap((line) => {
+        const [, day, time, outcome] = /^ {2}(\S+) (\S+)Z {2}(\S+)$/.exec(line) ?? [];
+        return outcome ? { tick: `${String(day)}T${String(time)}.000Z`, outcome } : [];
+      }),
+      dashboard: snapshot.facts
+        .flatMap((facts) => (facts.kind === 'schedule' ? actionsOf(snapshot.view(facts)) : []))
+        .flatMap(({ tick }) => tick ?? []),
+    };
+    const expected = {
+      describe: unfinishedTicks,
+      dashboard: unfinishedTicks.map(({ tick }) => tick),
+    };
+    if (JSON.stringify(views) !== JSON.stringify(expected))
+      throw new Violation('tick-fate', `views differ from status(): ${JSON.stringify(views)}`);
+  }
+}
