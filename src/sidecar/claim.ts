@@ -30,6 +30,8 @@ export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'rel
    * @param failure - why the work did not finish; a job stores it as the outcome
    */
   release(failure?: Error): Promise<void>;
+  /** Keeps a run that has reached `atMost`, and resolves when it is no longer kept. Undefined after another abort. */
+  keep?(): Promise<void> | undefined;
 }
 
 /** Describes the lock, election or job that an HTTP client of the sidecar wants to acquire. */
@@ -149,7 +151,7 @@ export class Claim {
     return this.#owner;
   }
 
-  /** Whether the term is kept without renewals, because its callback has returned and may have left work running. */
+  /** Whether a term or run is kept without renewals: a leader has returned and may have left work running, or a job overruns `atMost`. */
   get isAbandoned(): boolean {
     return this.#isAbandoned;
   }
@@ -267,10 +269,8 @@ export class Claim {
    * @param reason - the error for later requests with this id
    */
   async finish(reason: Error, { outcome, failure }: WorkEnd): Promise<void> {
-    if (outcome === 'abandoned' && (this.#isAbandoned || this.#canKeepTerm)) {
-      this.#abort(reason);
-      this.#clearExpiry();
-      this.#isAbandoned = true;
+    if (outcome === 'abandoned' && this.mode === 'lead' && (this.#isAbandoned || this.#canKeep)) {
+      this.#keepWithoutRenewals(reason);
       return;
     }
     // A repeated request must not restart the delay.
@@ -297,10 +297,16 @@ export class Claim {
     return hasRunOut || this.over.aborted || this.#closing.aborted;
   }
 
-  /** Whether the sidecar holds a term, and will see the end of the leader's process. */
-  get #canKeepTerm(): boolean {
+  #keepWithoutRenewals(reason: Error): void {
+    this.#abort(reason);
+    this.#clearExpiry();
+    this.#isAbandoned = true;
+  }
+
+  /** Whether the sidecar has the hold, and will see the end of the holder's process. */
+  get #canKeep(): boolean {
     const isHeld = this.wasPromised && !this.over.aborted && !this.#closing.aborted;
-    return this.mode === 'lead' && isHeld && this.#owner !== undefined;
+    return isHeld && this.#owner !== undefined;
   }
 
   /**
@@ -343,7 +349,14 @@ export class Claim {
       // After `atMost`, the lock stays taken for a grace period, unless the program releases it earlier.
       if (held instanceof Hold && held.blocksOthers)
         this.#workStoppedBy = this.#clock.now() + GRACE_MS;
-      this.#end(reasonOf(held.signal));
+      const reason = reasonOf(held.signal);
+      const kept = this.#canKeep ? held.keep?.() : undefined;
+      if (kept) {
+        this.#keepWithoutRenewals(reason);
+        void kept.then(() => this.#end(reason));
+      } else {
+        this.#end(reason);
+      }
     });
     this.#granted.resolve(undefined);
     // Start the `holdMs` timer only if an HTTP request is waiting. Otherwise the client program is disconnected, and
@@ -356,7 +369,7 @@ export class Claim {
     const held = this.#held;
     // Check the clock too, because the expiry timer may fire late.
     if (this.#clock.now() >= this.#expiresAt) this.#expire();
-    if (held && held.validFor <= 0) this.#end(lost(this.lock));
+    if (held && held.validFor <= 0 && !this.#isAbandoned) this.#end(lost(this.lock));
     if (this.over.aborted) throw reasonOf(this.over);
     if (held) return held;
     throw new LeaseholdError(

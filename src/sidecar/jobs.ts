@@ -132,5 +132,6 @@ function grantOf(run: LiveRun, release: Grant['release']): Grant {
     // Job runs do not support `requestRelease()`, so this signal never aborts.
     releaseRequested: new AbortController().signal,
     release,
+    keep: () => (isLeaseholdError(run.signal.reason, 'TIMEOUT') ? run.keep() : undefined),
   };
 }

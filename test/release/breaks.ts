@@ -33,6 +33,7 @@ export const BREAKS: readonly Break[] = [
 
   // Jobs
   { step: '`trigger({ tick })` refuses a tick that has succeeded.' },
+  { step: 'Work that overruns `atMost` keeps its run.' },
   { step: 'One replica reports a tick that a run blocks.' },
 
   // Semaphores

@@ -191,3 +191,35 @@ test('the headers state the TTL, and name a process that is not connected', () =
   expect(a.sidecar.headers('q')).toEqual({ 'leasehold-ttl': '15' });
   expect(a.sidecar.headers('p')).toMatchObject({ 'leasehold-process-unknown': 'p' });
 });
+
+describe('a job of a connected process that overruns atMost', () => {
+  const START = 'POST /jobs/x?every=1m&atMost=5s';
+
+  beforeEach(async () => {
+    await a.request(`${START}&id=a`, 'p');
+    await cluster.advance('3m');
+  });
+
+  test('keeps its run until the DELETE, and lists the ticks that it has blocked', async () => {
+    expect(await a.request('PUT /jobs/x/a')).toEqual({ status: 410, code: 'EXPIRED' });
+    expect(await b.request(START)).toMatchObject({ status: 423 });
+    await a.finish('/jobs/x/a', 'done');
+    expect(await b.request('GET /jobs/x')).toMatchObject({
+      unfinishedTicks: [{ outcome: 'missed' }, { outcome: 'missed' }, { outcome: 'timed-out' }],
+    });
+    expect(await b.request(START)).toMatchObject({ status: 200 });
+  });
+
+  test.each<[string, () => unknown, string]>([
+    ['the process ends', () => close('p'), '5s'],
+    ['its connection breaks', () => close('p', 'doubt'), '1m'],
+    ['the sidecar shuts down', () => void a.sidecar.close(), '8s'],
+    ['15 minutes have passed', () => cluster.advance('12m'), '10s'],
+  ])('loses its run when %s', async (_, act, within) => {
+    await act();
+    expect(await b.request('GET /jobs/x')).toMatchObject({ state: 'running' });
+    await cluster.advance(within);
+    expect(await b.request('GET /jobs/x')).toMatchObject({ lastRuns: [{ outcome: 'timed-out' }] });
+    expect(await b.request(START)).toMatchObject({ status: 200 });
+  });
+});

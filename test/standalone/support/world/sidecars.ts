@@ -30,7 +30,7 @@ export class SidecarPod {
 
   constructor(cluster: TestCluster, name: string, ttl = '15s', crashDelay: Duration = '3s') {
     this.#cluster = cluster;
-    this.process = cluster.process(name, { ttl, crashDelay });
+    this.process = cluster.process(name, { ttl, crashDelay, exitOnStuckWork: false });
     this.sidecar = new Sidecar(this.process.leasehold, (line) => this.log.push(line));
   }
 

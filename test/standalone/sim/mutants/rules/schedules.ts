@@ -178,6 +178,22 @@ export const schedules: Rules = {
     replace: 'run: undefined && {',
     shownBy: { test: 'test/standalone/diagnosis/clock-remedies.test.ts' },
   },
+  'run-is-kept-without-a-write': {
+    rule: 'The process relies on a higher limit only when that write is confirmed',
+    without: 'Work continues after others have stopped waiting for it.',
+    file: 'src/primitives/schedule/run-deadline.ts',
+    find: 'return stored !== undefined;',
+    replace: 'return true;',
+    shownBy: { test: 'test/standalone/schedules/kept-run.test.ts' },
+  },
+  'run-is-kept-for-ever': {
+    rule: 'by at most 15 minutes in all',
+    without: 'One hung run stops its job for good.',
+    file: 'src/primitives/schedule/run-deadline.ts',
+    find: 'run.atMost + MAX_KEPT_MS',
+    replace: 'Infinity',
+    shownBy: { test: 'test/standalone/schedules/kept-run.test.ts' },
+  },
   'request-is-kept': {
     rule: 'The write that begins the run removes the request',
     without: 'Somebody triggers a job once, and each process runs it again and again.',
