@@ -50,6 +50,7 @@ export const BREAKS: readonly Break[] = [
   { step: "A Pod's kubeconfig without a current context needs a choice." },
 
   // The chart and the fences
+  { step: "PostgreSQL's fence lowers a server-wide idle limit of over an hour to a minute." },
 ];
 
 /** Returns the findings of a compatibility test that no break explains. */

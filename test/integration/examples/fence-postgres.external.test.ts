@@ -33,8 +33,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     pipe('psql', [url('postgres')], `create database shop${String(databases)}`);
   });
 
-  async function connect(): Promise<Client> {
-    const client = new Client({ connectionString: url() });
+  async function connect(options?: string): Promise<Client> {
+    const client = new Client({ connectionString: url(), options });
     await client.connect();
     onTestFinished(() => client.end());
     return client;
@@ -169,6 +169,63 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     expect(await limit()).toEqual({ limit: '0' });
     await client.query(`set ${IDLE_LIMIT} = '1h'; begin; select leasehold.fence('prices', 7)`);
     expect(await limit()).toEqual({ limit: '1h' });
+  });
+
+  describe('with an idle limit for the whole server', () => {
+    async function setServerLimit(value: string): Promise<void> {
+      const change = (statement: string): void => psql(`${statement}; select pg_reload_conf()`);
+      change(`alter system set ${IDLE_LIMIT} = '${value}'`);
+      onTestFinished(async () => {
+        change(`alter role postgres reset all; alter system reset ${IDLE_LIMIT}`);
+        await untilLimitIs('0');
+      });
+      await untilLimitIs(value);
+      psql(await script('postgres'));
+    }
+
+    async function untilLimitIs(value: string): Promise<void> {
+      const client = new Client({ connectionString: url('postgres') });
+      await client.connect();
+      await eventually('the reload', async () => (await limitOf(client)) === value);
+      await client.end();
+    }
+
+    async function limitOf(client: Client): Promise<string | undefined> {
+      const { rows } = await client.query<Record<string, string>>(`show ${IDLE_LIMIT}`);
+      return rows[0]?.[IDLE_LIMIT];
+    }
+
+    it.for([
+      ['1d', '1min'],
+      ['3600001ms', '1min'],
+      ['1h', '1h'],
+      ['30s', '30s'],
+    ] as const)('turns %s into %s, for its own transaction', async ([configured, expected]) => {
+      await setServerLimit(configured);
+      const client = await connect();
+      for (const end of ['commit', 'rollback', 'commit']) {
+        await client.query("begin; select leasehold.fence('prices', 7)");
+        expect(await limitOf(client)).toBe(expected);
+        await client.query(end);
+        expect(await limitOf(client)).toBe(configured);
+      }
+    });
+
+    const SET = `set ${IDLE_LIMIT} = '2h'`;
+    it.for([
+      { scope: 'transaction', first: SET.replace('set', 'set local') },
+      { scope: 'session', first: SET },
+      { scope: 'client', options: `-c ${IDLE_LIMIT}=2h` },
+      { scope: 'role', setup: `alter role postgres ${SET}` },
+      { scope: 'database', setup: `alter database :DBNAME ${SET}` },
+      { scope: 'role in the database', setup: `alter role postgres in database :DBNAME ${SET}` },
+    ])('keeps a long limit of the $scope', async ({ setup = '', options, first = '' }) => {
+      await setServerLimit('1d');
+      psql(setup);
+      const client = await connect(options);
+      await client.query(`begin; ${first}; select leasehold.fence('prices', 7)`);
+      expect(await limitOf(client)).toBe('2h');
+    });
   });
 
   it('lets the next holder write after an earlier one has frozen in its transaction', async () => {

@@ -32,10 +32,10 @@ In PostgreSQL, each role other than the one that installs the script needs:
   GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA leasehold TO app;
 
 Transactions of the same lock wait for each other, also for that of a frozen
-process. PostgreSQL ends one that idles for a minute after the call, unless
-idle_in_transaction_session_timeout has another limit. MySQL and MariaDB wait
-for 8 hours: set wait_timeout in MySQL, and idle_write_transaction_timeout in
-MariaDB.
+process. PostgreSQL ends one that idles for a minute after the call. For another
+limit, set idle_in_transaction_session_timeout for the session, role or
+database. MySQL and MariaDB wait for 8 hours: set wait_timeout in MySQL, and
+idle_write_transaction_timeout in MariaDB.
 
 With snapshot isolation, a transaction that has waited can fail instead, even if
 it has the same token. Retry the whole transaction after these errors:

@@ -119,12 +119,19 @@ BEGIN
   LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$
   DECLARE
     highest numeric;
+    idle_limit interval := current_setting('idle_in_transaction_session_timeout');
+    needs_limit boolean := idle_limit = '0';
   BEGIN
     IF shown IS NULL OR trim_scale(shown)::text !~ '^-?[0-9]+$' THEN
       RAISE EXCEPTION 'fencing token % is not an integer (lock %)', shown, name;
     END IF;
+    -- A long limit for the whole server is no choice of the caller. pg_settings is slow, so it comes last.
+    IF idle_limit > '1 hour' THEN
+      SELECT source NOT IN ('session', 'client', 'user', 'database', 'database user') INTO needs_limit
+        FROM pg_catalog.pg_settings s WHERE s.name = 'idle_in_transaction_session_timeout';
+    END IF;
     -- A frozen holder would keep the row locked, and block all later holders.
-    IF current_setting('idle_in_transaction_session_timeout') = '0' THEN
+    IF needs_limit THEN
       PERFORM set_config('idle_in_transaction_session_timeout', '1min', true);
     END IF;
     INSERT INTO leasehold.fences AS f VALUES (name, shown, pg_current_xact_id())
