@@ -15,10 +15,13 @@ export function lockState(view: LockView): LockState | 'reserved' | 'silent' {
 /** For a reader who sees no problems beside the state. A Pod's session never expires, so `held` would hide them. */
 export function lockStateOrProblem(view: LockView): string {
   const { state, holders, pods } = view;
-  const problem = pods?.problems.find(({ pod }) =>
-    holders.some(
-      ({ podLock }) => podLock?.name === pod.name && podLock.namespace === pod.namespace,
-    ),
+  // A deadlocked rollout names the waiting Pod, but it is the holder that never ends.
+  const problem = pods?.problems.find(
+    ({ kind, pod }) =>
+      kind === 'rollout-deadlock' ||
+      holders.some(
+        ({ podLock }) => podLock?.name === pod.name && podLock.namespace === pod.namespace,
+      ),
   );
   return state === 'held' && problem ? problem.kind : lockState(view);
 }

@@ -1,4 +1,5 @@
 import { BUILD, formatBuild } from '../client/build-info.ts';
+import { formatOperatorStatus } from '../diagnosis/operator-status.ts';
 import { leaseApi, WRITE_TIMEOUT_MS, type LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import type { Election } from '../primitives/election/election.ts';
@@ -56,6 +57,7 @@ export class Manager {
   readonly liveness: Liveness;
   readonly monitor: WorkMonitor;
   readonly #context: Context;
+  readonly #status: string;
   readonly #garbageCollector: GarbageCollector;
   readonly #sessions: SessionController;
   #isLeading = false;
@@ -83,6 +85,7 @@ export class Manager {
       this.monitor,
     );
     this.#context = context;
+    this.#status = formatOperatorStatus(formatBuild(BUILD), options);
 
     // The next three controllers are created only once, so they keep their state from one leadership term to the next.
     // All other controllers are created again for each term.
@@ -146,9 +149,7 @@ export class Manager {
     try {
       await election.run(runTerm, {
         signal: AbortSignal.any([signal, informersFailed.signal]),
-        // `leasehold doctor` reads the version from the Lease, because its users may not be allowed to read Pods.
-        // The value ends with the term, so it is correct after a rollback. An image tag need not name what runs.
-        value: formatBuild(BUILD),
+        value: this.#status,
       });
     } finally {
       stopInformers.abort();

@@ -4,10 +4,11 @@ import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import type { LockingPod, Workload } from '../../protocol/pod-lock/locking-pod.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Command, Remedy, RemedyStep } from '../problem.ts';
+import { DEPLOYMENT_REMEDY } from '../workloads/rollout.ts';
 import type { Holder } from './holder.ts';
 import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
 
-const RECREATE = { strategy: { type: 'Recreate', rollingUpdate: null } };
+const ALL_UNAVAILABLE = { strategy: { rollingUpdate: { maxUnavailable: '100%' } } };
 /** The gated Pods of other nodes count as unavailable, so a lower limit would never replace the holder. */
 const NO_SURGE = {
   updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: '100%' } },
@@ -111,12 +112,7 @@ function remedyFor(
   });
   switch (kind) {
     case 'Deployment':
-      return [
-        {
-          text: "set the Deployment's strategy to Recreate. Server-side apply rejects that change, so run the command before you update the manifest",
-        },
-        patch(RECREATE),
-      ];
+      return [{ text: DEPLOYMENT_REMEDY }, patch(ALL_UNAVAILABLE)];
     case 'DaemonSet':
       return [
         { text: "set the DaemonSet's maxSurge to 0, and its maxUnavailable to 100%" },

@@ -4,6 +4,12 @@ import { objectAt, text, type Json } from '../../util/lenient-json.ts';
 import type { Remedy } from '../problem.ts';
 import { setLine, type Workload, type WorkloadKind, type WorkloadProblem } from './workload.ts';
 
+/** Server-side apply cannot switch to Recreate, because it keeps the defaults in `rollingUpdate`. */
+export const DEPLOYMENT_REMEDY = setLine(
+  'strategy: { rollingUpdate: { maxUnavailable: 100% } }',
+  'spec',
+);
+
 /**
  * Predicts a deadlock of the next rolling update. The update stops a ready Pod only while more than
  * `replicas - maxUnavailable` Pods are ready, and only holders can be ready.
@@ -52,10 +58,7 @@ function unavailableLimit(
 }
 
 function remedyOf(kind: WorkloadKind, maxHolders: number): Remedy {
-  if (kind === 'Deployment') {
-    // Server-side apply cannot switch to Recreate, because it keeps the defaults in `rollingUpdate`.
-    return [{ text: setLine('strategy: { rollingUpdate: { maxUnavailable: 100% } }', 'spec') }];
-  }
+  if (kind === 'Deployment') return [{ text: DEPLOYMENT_REMEDY }];
   if (kind === 'DaemonSet') {
     const line = 'rollingUpdate: { maxSurge: 0, maxUnavailable: 100% }';
     return [{ text: setLine(line, 'spec.updateStrategy') }];

@@ -38,6 +38,7 @@ export type WorkloadProblem = Problem<
   | 'misspelt-gate'
   | 'missing-label'
   | 'missing-gate'
+  | 'pod-locks-off'
   | 'invalid-request'
   | 'not-a-job'
   | 'job-parallelism'

@@ -6,6 +6,8 @@ import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';
 import { description } from '../../../src/admin/commands/describe/description.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { actionsOf } from '../../../src/dashboard/server/actions.ts';
+import { DEPLOYMENT_REMEDY } from '../../../src/diagnosis/workloads/rollout.ts';
+import { lockStateOrProblem } from '../../../src/inspect/shown-state.ts';
 import { factsOf } from '../../../src/inspect/facts.ts';
 import type { PodList } from '../../../src/inspect/pod-list.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
@@ -292,6 +294,13 @@ describe('doctor', () => {
     const [finding] = checkPodLocks('ns', snapshotOf([], [next]), operator([...leases]));
     expect(finding?.message).toContain(why);
     expect(finding?.remedy).toContain(command);
+  });
+
+  it('shows a deadlocked rollout as the state of its lock, with the remedy for its manifest', () => {
+    const [snapshot] = cases['rollout-deadlock'];
+    expect(lockStateOrProblem(viewOf(snapshot))).toBe('rollout-deadlock');
+    expect(lockStateOrProblem(viewOf(heldBy({}, [next])))).toBe('held');
+    expect(checkPodLocks('ns', snapshot, RUNS)[0]?.remedy).toContain(DEPLOYMENT_REMEDY);
   });
 
   it("quotes the operator's error instead of guessing that Pod locks are off", () => {

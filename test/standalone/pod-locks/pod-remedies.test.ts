@@ -310,7 +310,7 @@ describe('a rolling update', () => {
   beforeEach(() => world.holderAndNext());
 
   test.each([
-    ['Deployment', '"Recreate"'],
+    ['Deployment', '"maxUnavailable":"100%"'],
     ['DaemonSet', '"maxSurge":0'],
   ])(
     'of a %s gets the advice %s, and continues once the holder stops first',

@@ -1,4 +1,9 @@
 import { buildText, parseBuild } from '../../../client/build-info.ts';
+import {
+  parseOperatorStatus,
+  watches,
+  type OperatorScope,
+} from '../../../diagnosis/operator-status.ts';
 import type { Cluster } from '../../../kube/cluster.ts';
 import { publishedIn } from '../../../protocol/election-lease.ts';
 import { LEASE_API_VERSION, type Lease } from '../../../protocol/lease.ts';
@@ -26,11 +31,20 @@ export interface OperatorElections {
   readonly at: number;
 }
 
+export type OperatorFinding = Finding & {
+  readonly data?: {
+    /** One entry for each election. Only a live leader's settings are known. */
+    readonly operators?: readonly (OperatorScope & { readonly namespace: string })[];
+    /** Whether all namespaces were searched for elections. */
+    readonly allNamespaces?: boolean;
+  };
+};
+
 /**
  * Checks whether an operator runs, by searching all namespaces for the operator's election Lease. If that list is
  * forbidden, searches only the current namespace and the namespace `leasehold`.
  */
-export async function checkOperator(cluster: Cluster): Promise<Finding> {
+export async function checkOperator(cluster: Cluster): Promise<OperatorFinding> {
   const found = await findElections(cluster);
   if (found === undefined) return unknownFinding();
   const finding = judgeOperator(found, cluster.namespace);
@@ -50,25 +64,30 @@ export async function checkOperator(cluster: Cluster): Promise<Finding> {
 export function judgeOperator(
   { leases, namespaces, at }: OperatorElections,
   namespace: string,
-): Finding {
+): OperatorFinding {
   const running = leases.find((lease) => hasLiveLeader(lease, at));
   const found = running ?? leases[0];
   if (!found && namespaces !== undefined) return unknownFinding(namespaces);
   const where = found?.metadata.namespace ?? null;
-  const build = running && parseBuild(publishedIn(running).value);
+  const statusOf = (lease: Lease | undefined) =>
+    parseOperatorStatus(lease && hasLiveLeader(lease, at) ? publishedIn(lease).value : undefined);
+  const status = statusOf(running);
+  const build = parseBuild(status.build);
   const data = {
     installed: found !== undefined,
     running: running !== undefined,
     namespace: where,
     version: build?.version ?? null,
     commit: build?.commit ?? null,
+    operators: leases.map((lease) => ({
+      namespace: lease.metadata.namespace ?? '',
+      ...statusOf(lease).scope,
+    })),
+    allNamespaces: namespaces === undefined,
   };
   const base = { check: 'operator', data };
   if (running) {
-    const elsewhere =
-      where === namespace
-        ? ''
-        : `; it also watches ${namespace}, unless its --namespace excludes it`;
+    const elsewhere = scopeText(status.scope, where === namespace, namespace);
     const version = build ? `with version ${buildText(build)}` : 'and does not report its version';
     const message = `the operator runs in namespace ${where ?? ''}: ${running.spec?.holderIdentity ?? ''} leads, ${version}${elsewhere}`;
     return { ...base, level: 'good', message };
@@ -81,6 +100,13 @@ export function judgeOperator(
   }
   const message = `the operator: not found, as no namespace has the Lease ${ELECTION}. It is optional: with it the locks of a crashed container are free within seconds`;
   return { ...base, level: 'info', message, remedy: installRemedy() };
+}
+
+function scopeText(scope: OperatorScope, isAtHome: boolean, namespace: string): string {
+  const isWatched = watches(scope, namespace);
+  if (isWatched === false) return `; it does not watch ${namespace}`;
+  if (isAtHome) return '';
+  return `; it also watches ${namespace}${isWatched ? '' : ', unless its --namespace excludes it'}`;
 }
 
 function installRemedy(): string {

@@ -5,10 +5,16 @@ import { remedyText } from '../../../diagnosis/problem.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import { hasPodEntry, problemView } from '../../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../../inspect/snapshot.ts';
-import { cmd, commandText, helmCmd } from '../../../cli-runtime/output/command-line.ts';
+import { cmd, commandText } from '../../../cli-runtime/output/command-line.ts';
 import { counted } from '../../../util/text.ts';
-import { USUAL_NAMESPACE } from './check-operator.ts';
+import type { OperatorFinding } from './check-operator.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
+import {
+  gateRemedy,
+  operatorProblem,
+  podLockSupport,
+  type PodLockSupport,
+} from './pod-lock-support.ts';
 
 const CHECK = 'pod-locks';
 
@@ -30,7 +36,7 @@ export interface PodEvidence {
 export function checkPodLocks(
   namespace: string,
   snapshot: Snapshot,
-  operator: Finding,
+  operator: OperatorFinding,
   evidence?: PodEvidence,
 ): Finding[] {
   const { podLocks } = snapshot;
@@ -48,9 +54,11 @@ export function checkPodLocks(
       : [],
   );
   const isExplained = findings.some(({ data }) => data?.operatorRuns !== undefined);
-  if (waiting.length > 0 && operator.data?.running === false && !isExplained) {
+  const support = podLockSupport(operator, namespace);
+  const isUnserved = operator.data?.running === false || support.state === 'off';
+  if (waiting.length > 0 && isUnserved && !isExplained) {
     const message = `${counted(waiting.length, 'Pod')} cannot start before an operator removes the scheduling gate`;
-    findings.push(withOperator(message, undefined, operator, { kind: 'not-processed' }));
+    findings.push(withOperator(message, undefined, operator, support, { kind: 'not-processed' }));
   }
   const isUsed = hasEntries || podLocks.withoutLease.length > 0;
   if (isUsed && podLocks.failure !== undefined) {
@@ -110,7 +118,7 @@ function unlistedNamespaces({ podLocks }: Snapshot): Set<string> {
 function problemFinding(
   { problem, lock }: LocatedProblem,
   others: number,
-  operator: Finding,
+  operator: OperatorFinding,
   error: string | undefined,
 ): ProblemFinding {
   const { kind, pod } = problemView(problem);
@@ -118,10 +126,19 @@ function problemFinding(
   const message = problem.cause + more;
   const data = { kind, lock: lock?.name ?? null, pod, pods: others + 1 };
   const finding = { check: CHECK, level: problem.severity, message, data };
-  if (kind !== 'not-processed')
-    return { ...finding, remedy: remedyText(problem.remedy, commandText) };
-  if (error === undefined || operator.data?.running === false) {
-    return withOperator(message, commandsText(problem), operator, data);
+  const remedy = remedyText(problem.remedy, commandText);
+  const support = podLockSupport(operator, pod.namespace);
+  if (kind === 'not-gated') {
+    if (support.state !== 'off') return { ...finding, remedy: gateRemedy(support, remedy) };
+    return {
+      ...finding,
+      message: `${message}. Also, ${support.cause}, so a gate would keep the Pod from starting`,
+      remedy: `first ${support.remedy}; then ${remedy}`,
+    };
+  }
+  if (kind !== 'not-processed') return { ...finding, remedy };
+  if (error === undefined || operator.data?.running === false || support.state === 'off') {
+    return withOperator(message, commandsText(problem), operator, support, data);
   }
   return {
     ...finding,
@@ -135,47 +152,21 @@ function commandsText({ remedy: [, first, ...rest] }: PodLockProblem): string | 
   return first && remedyText([first, ...rest], commandText);
 }
 
-/** Reports that the operator does not do its part, and says why, as far as its election shows that. */
+/** Reports that the operator does not do its part, and says why. */
 function withOperator(
   message: string,
   lastRemedy: string | undefined,
-  operator: Finding,
+  operator: OperatorFinding,
+  support: PodLockSupport,
   data: Readonly<Record<string, unknown>>,
 ): ProblemFinding {
-  const { why, remedy } = operatorCause(operator);
+  const { cause, remedy } = operatorProblem(operator, support);
   return {
     check: CHECK,
     level: 'bad',
-    message: `${message}: ${why}`,
+    message: `${message}: ${cause}`,
     remedy: lastRemedy === undefined ? remedy : `${remedy}; ${lastRemedy}`,
     data: { ...data, operatorRuns: operator.data?.running ?? null },
-  };
-}
-
-function operatorCause({ data = {}, message, remedy }: Finding): { why: string; remedy: string } {
-  if (data.cause !== undefined && remedy !== undefined) return { why: message, remedy };
-  const namespace = typeof data.namespace === 'string' ? data.namespace : USUAL_NAMESPACE;
-  const chart = ['leasehold', 'charts/leasehold', '-n', namespace];
-  const orNothing = (command: string | undefined): string => (command ? `: ${command}` : '');
-  if (data.installed === false) {
-    const install = helmCmd`helm install ${chart} --create-namespace --set image.repository=...`;
-    return {
-      why: 'no operator is installed',
-      remedy: `install the chart${orNothing(install)}`,
-    };
-  }
-  if (data.running === false) {
-    return {
-      why: `the operator in namespace ${namespace} is not running`,
-      remedy: `see why: ${cmd`kubectl get pods -n ${namespace} -l app.kubernetes.io/component=operator`}`,
-    };
-  }
-  const upgrade = helmCmd`helm upgrade ${chart} --reuse-values --set operator.podLocks=true`;
-  return {
-    why: data.running
-      ? `the cause is unknown (the operator in namespace ${namespace} is running)`
-      : 'the cause is unknown',
-    remedy: `read the Pod's Events. If leasehold has written none, check that an operator is running, that operator.namespaces has this namespace, and that operator.podLocks is on${orNothing(upgrade)}`,
   };
 }
 

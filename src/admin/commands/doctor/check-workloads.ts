@@ -5,6 +5,7 @@ import { admissionIn, type Bindings } from '../../../diagnosis/workloads/admissi
 import { mentionsLeasehold } from '../../../diagnosis/workloads/keys.ts';
 import { workloadProblems } from '../../../diagnosis/workloads/problems.ts';
 import {
+  bad,
   parseWorkload,
   WORKLOAD_KINDS,
   type Workload,
@@ -17,7 +18,9 @@ import { errorOf } from '../../../kube/status-error.ts';
 import type { Requests } from '../../../kube/transport/requests.ts';
 import { commandText } from '../../../cli-runtime/output/command-line.ts';
 import { counted } from '../../../util/text.ts';
+import type { OperatorFinding } from './check-operator.ts';
 import type { Finding } from './finding.ts';
+import { gateRemedy, podLockSupport } from './pod-lock-support.ts';
 
 const CHECK = 'workloads';
 const FORBIDDEN = 403;
@@ -39,6 +42,7 @@ interface WorkloadList {
 export async function checkWorkloads(
   requests: Requests,
   namespace: string | undefined,
+  operator: OperatorFinding,
 ): Promise<Finding[]> {
   const kinds = Object.keys(WORKLOAD_KINDS) as WorkloadKind[];
   const lists = await Promise.all(kinds.map((kind) => listWorkloads(requests, kind, namespace)));
@@ -48,7 +52,7 @@ export async function checkWorkloads(
   const bindings = await listBindings(requests);
   const labelled = workloads.filter(({ labels }) => LOCK_LABEL in labels);
   const findings = [
-    ...problemFindings(workloads, bindings, namespace === undefined),
+    ...problemFindings(workloads, bindings, operator, namespace === undefined),
     ...unlisted(lists),
     ...unknownAdmission(labelled, bindings),
   ];
@@ -88,18 +92,46 @@ async function listBindings(requests: Requests): Promise<Bindings> {
 function problemFindings(
   workloads: readonly Workload[],
   bindings: Bindings,
+  operator: OperatorFinding,
   isAllNamespaces: boolean,
 ): Finding[] {
-  const found = workloads.flatMap((workload) => {
-    const problems = workloadProblems(workload, admissionIn(workload.namespace, bindings));
-    return [...problems].map((problem) => ({ workload, problem }));
-  });
+  const found = workloads.flatMap((workload) =>
+    problemsOf(workload, bindings, operator).map((problem) => ({ workload, problem })),
+  );
   // A controller such as Argo Workflows may create thousands of Pods with the same mistake.
   const groups = Map.groupBy(found, ({ workload: { namespace, kind, name }, problem }) =>
     JSON.stringify([namespace, kind, kind === 'Pod' ? '' : name, problem]),
   );
   return [...groups.values()].flatMap(([first, ...others]) =>
     first ? problemFinding(first.workload, first.problem, others.length, isAllNamespaces) : [],
+  );
+}
+
+/** What the operator has published takes precedence over what the bindings suggest. */
+function problemsOf(
+  workload: Workload,
+  bindings: Bindings,
+  operator: OperatorFinding,
+): WorkloadProblem[] {
+  const support = podLockSupport(operator, workload.namespace);
+  const admission = admissionIn(workload.namespace, bindings);
+  if (support.state === 'on') {
+    const lacksJobLocks = !support.hasJobLocks;
+    return [...workloadProblems(workload, { ...admission, lacksJobLocks })];
+  }
+  const problems = [...workloadProblems(workload, admission)];
+  // The check of Pod locks reports a Pod with the label.
+  if (support.state === 'off' && workload.kind !== 'Pod' && LOCK_LABEL in workload.labels) {
+    const cause = `its Pods cannot get their lock, because ${support.cause}`;
+    const others = problems.filter(
+      ({ kind }) => kind !== 'missing-gate' && kind !== 'unwatched-namespace',
+    );
+    return [bad('pod-locks-off', cause, support.remedy), ...others];
+  }
+  return problems.map((problem) =>
+    problem.kind === 'missing-gate'
+      ? bad(problem.kind, problem.cause, gateRemedy(support, problem.remedy[0].text))
+      : problem,
   );
 }
 

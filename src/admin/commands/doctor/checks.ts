@@ -74,7 +74,10 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
     ]),
   ]),
   { run: skippedRuns },
-  { run: ({ cluster, scope }) => checkWorkloads(cluster.transport, scope) },
+  {
+    run: async ({ cluster, scope, operator }) =>
+      checkWorkloads(cluster.transport, scope, await operator()),
+  },
   { run: ({ cluster, scope }) => checkLabels(cluster.transport, scope) },
   { run: async ({ reads }) => (await reads()).finding },
   { run: ({ cluster, flags, ttl }) => flags.write && checkWrites(cluster, ttl) },

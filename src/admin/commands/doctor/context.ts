@@ -9,7 +9,7 @@ import type { Cluster } from '../../../kube/cluster.ts';
 import { pause } from '../../../util/clock.ts';
 import { checkGuard } from './check-guard.ts';
 import { checkReads } from './check-latency.ts';
-import { checkOperator } from './check-operator.ts';
+import { checkOperator, type OperatorFinding } from './check-operator.ts';
 import type { PodEvidence } from './check-pod-locks.ts';
 import { probeServer, type VersionProbe } from './check-server.ts';
 import type { Finding } from './finding.ts';
@@ -44,12 +44,12 @@ export interface DoctorContext {
   readonly leases: () => Promise<Leases>;
   readonly reads: () => ReturnType<typeof checkReads>;
   readonly guard: () => Promise<Finding>;
-  readonly operator: () => Promise<Finding>;
+  readonly operator: () => Promise<OperatorFinding>;
 }
 
 export interface NamespaceContext extends Leases, Pick<DoctorContext, 'cluster' | 'flags'> {
   readonly namespace: string;
-  readonly operator: Finding;
+  readonly operator: OperatorFinding;
   readonly blockedRetries: readonly JobLockProblem[];
   readonly restarts: Restarts;
 }
