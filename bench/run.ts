@@ -87,6 +87,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     "the CPU time that the policy for the operator's Leases adds to the heartbeats of nodes (needs Linux)",
     () => import('./operator/limit-writes.ts'),
   ],
+  'policy-cost': [
+    "the CPU time that the chart's default policies add to the creation of a Pod (needs Linux)",
+    () => import('./operator/policy-cost.ts'),
+  ],
   'large-cluster': [
     'the operator with 3,000 and 30,000 Pods, and the admission policies; further arguments set the numbers of Pods',
     () => import('./large-cluster/measure.ts'),

@@ -2,74 +2,72 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: 'leasehold-operator-leases'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
+  name: leasehold-operator-leases
 spec:
-  # The heartbeats of nodes pass through this policy, and must not depend on it. An error therefore admits a write, so
-  # no expression may fail, or loop over anything that the operator can enlarge.
   failurePolicy: Ignore
+  matchConditions:
+    - expression: request.userInfo.username == 'system:serviceaccount:leasehold:leasehold-operator'
+      name: is-operator
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector: {}
-    # Skips leasehold's locks, sessions and states. An update that adds the label is not skipped.
     objectSelector:
-      matchExpressions: [{ key: leasehold.dev/role, operator: DoesNotExist }]
+      matchExpressions:
+        - key: leasehold.dev/role
+          operator: DoesNotExist
     resourceRules:
-      - apiGroups: [coordination.k8s.io]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE, DELETE]
-        resources: [leases]
+      - apiGroups:
+          - coordination.k8s.io
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+          - DELETE
+        resources:
+          - leases
         scope: '*'
-  matchConditions:
-    - name: is-operator
-      expression: >-
-        request.userInfo.username == 'system:serviceaccount:leasehold:leasehold-operator'
-  variables:
-    - name: labels
-      expression: >-
-        oldObject == null ? {} : oldObject.metadata.?labels.orValue({})
-    - name: annotations
-      expression: >-
-        oldObject == null ? {} : oldObject.metadata.?annotations.orValue({})
-    # A lock that has lost its label is still a lock. Its Lease has entries, and never expires.
-    - name: isLock
-      expression: >-
-        oldObject != null && oldObject.?spec.?leaseDurationSeconds.orValue(0) == 2147483647 &&
-        variables.annotations.exists(key, key.startsWith('holder.leasehold.dev/') || key.startsWith('queue.leasehold.dev/'))
-    - name: isOwn
-      expression: >-
-        request.?name.orValue('') == 'leasehold-operator' || 'leasehold.dev/role' in variables.labels || variables.isLock
-    # The label of the Lease overrides that of its namespace.
-    - name: choices
-      expression: >-
-        [variables.labels[?'leasehold.dev/reclaim'].orValue(''),
-        dyn(namespaceObject).?metadata.?labels[?'leasehold.dev/reclaim'].orValue('')]
-        .filter(choice, choice in ['enabled', 'disabled'])
-    # A heartbeat has no leaseTransitions. A leader of leasehold names its Pod, and needs no label.
-    - name: isReclaimable
-      expression: >-
-        oldObject != null && oldObject.?spec.?leaseTransitions.hasValue() &&
-        (size(variables.choices) > 0 ? variables.choices[0] == 'enabled' : 'leasehold.dev/leader-pod' in variables.annotations)
   validations:
-    - expression: variables.isOwn || variables.isReclaimable
+    - expression:
+        "[dyn(oldObject == null ? {} : oldObject.metadata.?labels.orValue({}))].map(_labels,
+        [dyn(oldObject == null ? {} : oldObject.metadata.?annotations.orValue({}))].map(_annotations,
+        (request.?name.orValue('') == 'leasehold-operator' || 'leasehold.dev/role'
+        in _labels || (oldObject != null && oldObject.?spec.?leaseDurationSeconds.orValue(0)
+        == 2147483647 && _annotations.exists(key, key.startsWith('holder.leasehold.dev/')
+        || key.startsWith('queue.leasehold.dev/')))) || (oldObject != null && oldObject.?spec.?leaseTransitions.hasValue()
+        && (size(([_labels[?'leasehold.dev/reclaim'].orValue(''), dyn(namespaceObject).?metadata.?labels[?'leasehold.dev/reclaim'].orValue('')]
+        .filter(choice, choice in ['enabled', 'disabled']))) > 0 ? ([_labels[?'leasehold.dev/reclaim'].orValue(''),
+        dyn(namespaceObject).?metadata.?labels[?'leasehold.dev/reclaim'].orValue('')]
+        .filter(choice, choice in ['enabled', 'disabled']))[0] == 'enabled' :
+        'leasehold.dev/leader-pod' in _annotations)))[0])[0]"
+      message: leasehold's operator may write only leasehold's Leases, and elections
+        with the label leasehold.dev/reclaim=enabled. If another program uses the operator's
+        ServiceAccount, give that program its own account, or set operator.limitWrites=false
       reason: Forbidden
-      message: >-
-        leasehold's operator may write only leasehold's Leases, and elections with the label leasehold.dev/reclaim=enabled.
-        If another program uses the operator's ServiceAccount, give that program its own account, or set operator.limitWrites=false
-    # A release must add nothing that would keep the Lease writable after its owner has opted out.
-    - expression: >-
-        variables.isOwn || !variables.isReclaimable || (object != null &&
-        object.?spec.?holderIdentity.orValue('') == '' && object.?spec.?leaseDurationSeconds.orValue(0) == 1 &&
-        ['leasehold.dev/role', 'leasehold.dev/reclaim'].all(key, object.metadata.?labels[?key] == variables.labels[?key]) &&
-        (!object.metadata.?annotations[?'leasehold.dev/leader-pod'].hasValue() || 'leasehold.dev/leader-pod' in variables.annotations))
+    - expression:
+        "[dyn(oldObject == null ? {} : oldObject.metadata.?labels.orValue({}))].map(_labels,
+        [dyn(oldObject == null ? {} : oldObject.metadata.?annotations.orValue({}))].map(_annotations,
+        (request.?name.orValue('') == 'leasehold-operator' || 'leasehold.dev/role'
+        in _labels || (oldObject != null && oldObject.?spec.?leaseDurationSeconds.orValue(0)
+        == 2147483647 && _annotations.exists(key, key.startsWith('holder.leasehold.dev/')
+        || key.startsWith('queue.leasehold.dev/')))) || !(oldObject != null && oldObject.?spec.?leaseTransitions.hasValue()
+        && (size(([_labels[?'leasehold.dev/reclaim'].orValue(''), dyn(namespaceObject).?metadata.?labels[?'leasehold.dev/reclaim'].orValue('')]
+        .filter(choice, choice in ['enabled', 'disabled']))) > 0 ? ([_labels[?'leasehold.dev/reclaim'].orValue(''),
+        dyn(namespaceObject).?metadata.?labels[?'leasehold.dev/reclaim'].orValue('')]
+        .filter(choice, choice in ['enabled', 'disabled']))[0] == 'enabled' :
+        'leasehold.dev/leader-pod' in _annotations)) || (object != null && object.?spec.?holderIdentity.orValue('')
+        == '' && object.?spec.?leaseDurationSeconds.orValue(0) == 1 && ['leasehold.dev/role',
+        'leasehold.dev/reclaim'].all(key, object.metadata.?labels[?key] == _labels[?key])
+        && (!object.metadata.?annotations[?'leasehold.dev/leader-pod'].hasValue()
+        || 'leasehold.dev/leader-pod' in _annotations)))[0])[0]"
+      message: leasehold's operator may only release this election. If another program
+        uses the operator's ServiceAccount, give that program its own account, or set
+        operator.limitWrites=false
       reason: Forbidden
-      message: >-
-        leasehold's operator may only release this election.
-        If another program uses the operator's ServiceAccount, give that program its own account, or set operator.limitWrites=false
 ---
 # Limits the operator's permissions on Leases. RBAC alone would let it change those of the control plane and the nodes.
 apiVersion: admissionregistration.k8s.io/v1
@@ -77,10 +75,15 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: 'leasehold-operator-leases'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
 spec:
   policyName: 'leasehold-operator-leases'
   validationActions: [Deny]
+  matchResources:
+    matchPolicy: Equivalent
+    # Without a selector, nobody could delete what a removed namespace has left behind, whatever the failurePolicy.
+    namespaceSelector:
+      matchExpressions: [{ key: kubernetes.io/metadata.name, operator: Exists }]
+    objectSelector: {}

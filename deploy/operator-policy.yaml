@@ -4,10 +4,9 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: 'leasehold-operator'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -71,10 +70,9 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: 'leasehold-operator'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
 spec:
   policyName: 'leasehold-operator'
   validationActions: [Deny]

@@ -2,70 +2,88 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: 'leasehold-pod-lock-lease'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
+  name: leasehold-pod-lock-lease
 spec:
-  # Programs delete their Leases all the time, and must not depend on this policy.
   failurePolicy: Ignore
+  matchConditions:
+    - expression: '!dyn(request.options).?preconditions.?resourceVersion.hasValue()'
+      name: is-unconditional
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector: {}
     objectSelector:
-      matchExpressions: [{ key: leasehold.dev/role, operator: In, values: [lock, session] }]
+      matchExpressions:
+        - key: leasehold.dev/role
+          operator: In
+          values:
+            - lock
+            - session
     resourceRules:
-      - {
-          apiGroups: [coordination.k8s.io],
-          apiVersions: [v1],
-          operations: [DELETE],
-          resources: [leases],
-          scope: '*',
-        }
-  matchConditions:
-    # All versions of leasehold delete by compare-and-swap. Helm and kubectl do not.
-    - name: is-unconditional
-      expression: >-
-        !dyn(request.options).?preconditions.?resourceVersion.hasValue()
-  variables:
-    - name: namespaceIsDeleted
-      expression: namespaceObject.status.phase == 'Terminating'
-    # The entries of the Pods that hold the lock.
-    - name: holders
-      expression: >-
-        oldObject.metadata.?annotations.orValue({})
-        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains(' pod='))
-        .map(key, string(oldObject.metadata.annotations[key]))
-    # The namespace and name of one of these Pods.
-    - name: pod
-      expression: variables.holders[0].find(' name=[^ ]+').replace(' name=', '').split('/')
-    # A Job would replace a deleted Pod, and keep the lock.
-    - name: job
-      expression: variables.holders[0].find(' job=[^ /]+').replace(' job=', '')
-    - name: holder
-      expression: >-
-        variables.job == '' ? 'Pod ' + variables.pod[1] : 'Job ' + variables.job
+      - apiGroups:
+          - coordination.k8s.io
+        apiVersions:
+          - v1
+        operations:
+          - DELETE
+        resources:
+          - leases
+        scope: '*'
   validations:
-    # A Lease that names a Pod of another namespace may be a restored copy, so do not suggest deleting that Pod.
-    - expression: size(variables.holders) == 0 || variables.namespaceIsDeleted
+    - expression:
+        size((oldObject.metadata.?annotations.orValue({}) .filter(key, key.startsWith('holder.leasehold.dev/')
+        && oldObject.metadata.annotations[key].contains(' pod=')) .map(key, string(oldObject.metadata.annotations[key]))))
+        == 0 || (namespaceObject.status.phase == 'Terminating')
+      message: 'a Pod holds this lock: delete the Pod, or use kubectl leasehold release
+        --force'
+      messageExpression: "(((oldObject.metadata.?annotations.orValue({}) .filter(key,
+        key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', '')) == '' ? 'Pod ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        name=[^ ]+').replace(' name=', '').split('/'))[1] : 'Job ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', ''))) + ' holds this lock, and would keep
+        running without it. ' + (((oldObject.metadata.?annotations.orValue({}) .filter(key,
+        key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        name=[^ ]+').replace(' name=', '').split('/'))[0] == request.namespace
+        ? 'To release the lock: kubectl delete ' + (((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', '')) == '' ? 'Pod ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        name=[^ ]+').replace(' name=', '').split('/'))[1] : 'Job ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', ''))).lowerAscii() : 'To check that ' +
+        (((oldObject.metadata.?annotations.orValue({}) .filter(key, key.startsWith('holder.leasehold.dev/')
+        && oldObject.metadata.annotations[key].contains(' pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', '')) == '' ? 'Pod ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        name=[^ ]+').replace(' name=', '').split('/'))[1] : 'Job ' + ((oldObject.metadata.?annotations.orValue({})
+        .filter(key, key.startsWith('holder.leasehold.dev/') && oldObject.metadata.annotations[key].contains('
+        pod=')) .map(key, string(oldObject.metadata.annotations[key])))[0].find('
+        job=[^ /]+').replace(' job=', ''))).split(' ')[0] + ': kubectl leasehold
+        describe ' + oldObject.metadata.name) + ' -n ' + request.namespace + ';
+        to take the lock from a Pod that may still run: kubectl leasehold release '
+        + oldObject.metadata.name + ' -n ' + request.namespace + ' --force'"
       reason: Forbidden
-      messageExpression: >-
-        variables.holder + ' holds this lock, and would keep running without it. ' +
-        (variables.pod[0] == request.namespace ? 'To release the lock: kubectl delete ' + variables.holder.lowerAscii() :
-        'To check that ' + variables.holder.split(' ')[0] + ': kubectl leasehold describe ' + oldObject.metadata.name) + ' -n ' + request.namespace +
-        '; to take the lock from a Pod that may still run: kubectl leasehold release ' +
-        oldObject.metadata.name + ' -n ' + request.namespace + ' --force'
-      message: 'a Pod holds this lock: delete the Pod, or use kubectl leasehold release --force'
-    # A revoked session has no holderIdentity.
-    - expression: >-
-        !('leasehold.dev/locking-pod' in oldObject.metadata.labels) ||
-        oldObject.?spec.?holderIdentity.orValue('') == '' || variables.namespaceIsDeleted
+    - expression: "!('leasehold.dev/locking-pod' in oldObject.metadata.labels) ||
+        oldObject.?spec.?holderIdentity.orValue('') == '' || (namespaceObject.status.phase
+        == 'Terminating')"
+      messageExpression: "'this is the session of Pod ' + oldObject.spec.holderIdentity
+        + ', which would lose its lock. Delete the Pod, and the operator deletes the
+        session' + '; to take the lock from a Pod that may still run: kubectl leasehold
+        revoke ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --now'"
       reason: Forbidden
-      messageExpression: >-
-        'this is the session of Pod ' + oldObject.spec.holderIdentity + ', which would lose its lock. Delete the Pod, and the operator deletes the session' +
-        '; to take the lock from a Pod that may still run: kubectl leasehold revoke ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --now'
 ---
 # Rejects `kubectl delete` of a Pod's lock or session. The next Pod would start while the holder still runs.
 apiVersion: admissionregistration.k8s.io/v1
@@ -73,10 +91,15 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: 'leasehold-pod-lock-lease'
   labels:
-    app.kubernetes.io/name: 'leasehold'
-    app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.13.0'
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: leasehold
+    app.kubernetes.io/name: leasehold
 spec:
   policyName: 'leasehold-pod-lock-lease'
   validationActions: [Deny]
+  matchResources:
+    matchPolicy: Equivalent
+    # Without a selector, nobody could delete what a removed namespace has left behind, whatever the failurePolicy.
+    namespaceSelector:
+      matchExpressions: [{ key: kubernetes.io/metadata.name, operator: Exists }]
+    objectSelector: {}

@@ -63,7 +63,7 @@ operator:
   verbose: false
   # `NODE_OPTIONS` of the container. The default saves 30 MiB of memory.
   nodeOptions: --max-semi-space-size=4
-  # Resources of the container. The default is enough for 10,000 locks and 5,000 sessions.
+  # Resources of the container. The default is enough for 25,000 Pods: `docs/operations/production.md#sizing`.
   resources:
     requests:
       cpu: 20m

@@ -16,8 +16,8 @@ const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
 const HELM_LABELS = /^ +(helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 
 /**
- * Helm arguments that render the chart. They omit the objects for `helm test` and `helm uninstall`. The output also works
- * on Kubernetes 1.30, which ignores `matchLabelKeys` in the affinity.
+ * Helm arguments that render the chart. They omit the objects for `helm test` and `helm uninstall`. The output works on
+ * all versions of Kubernetes: its policies have no variables, and 1.30 ignores `matchLabelKeys` in the affinity.
  */
 const RENDER = [
   ...['template', 'leasehold', '-n', NAMESPACE, '--kube-version', '1.31.0'],

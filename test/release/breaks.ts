@@ -50,6 +50,9 @@ export const BREAKS: readonly Break[] = [
   { step: "A Pod's kubeconfig without a current context needs a choice." },
 
   // The chart and the fences
+  { step: 'The chart rejects `leasehold.io/lock`.' },
+  { step: 'Admission policies have no version labels.' },
+  { step: 'Upgrade the kubectl plugin with the operator.' },
   { step: "PostgreSQL's fence lowers a server-wide idle limit of over an hour to a minute." },
 ];
 

@@ -12,10 +12,10 @@
 
 {{/*
 A regular expression for the label in lower case, with typos. Another top-level domain may belong to somebody else, so
-it is left to the warnings.
+there a name that only resembles `lock`, such as `block`, is left to the warnings.
 */}}
 {{- define "leasehold.lockKey" -}}
-^{{ include "leasehold.withTypo" "leasehold" }}((([._-]dev)?/([a-z]+[._-])*|[._-]dev[._-]){{ include "leasehold.withTypo" "lock" }}|[._-]lock)$
+^{{ include "leasehold.withTypo" "leasehold" }}((([._-]dev)?/([a-z]+[._-])*|[._-]dev[._-]){{ include "leasehold.withTypo" "lock" }}|[._-][a-z]+/locks?|[._-]lock)$
 {{- end -}}
 
 {{/*
@@ -34,12 +34,12 @@ matchConstraints:
     - { apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments, replicasets, statefulsets, daemonsets], scope: '*' }
     - { apiGroups: [batch], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [jobs, cronjobs], scope: '*' }
 matchConditions:
-  # The owner has been checked. This also spares most Pods the evaluation.
+  # The owner has been checked.
   - name: has-no-built-in-owner
     expression: >-
       !object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false) &&
       (owner.apiVersion in ['apps/v1', 'batch/v1'] || owner.kind == 'ReplicationController'))
-  # Other workloads evaluate no variables. Before Kubernetes 1.36, doing so while a policy is compiled can crash the API server.
+  # Spares other workloads the validations.
   - name: mentions-leasehold
     expression: >-
       ({{- range $template := list "" "spec.?template.?" "spec.?jobTemplate.?" "spec.?jobTemplate.?spec.?template.?" }}

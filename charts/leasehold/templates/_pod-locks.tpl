@@ -30,59 +30,6 @@ command, and Helm's error shows only the names of templates. So the name of the 
 {{- toJson $bindings -}}
 {{- end -}}
 
-{{/* `leasehold.boundPolicy` for the watched namespaces. */}}
-{{- define "leasehold.podPolicy" -}}
-{{- include "leasehold.boundPolicy" (append . (first .).Values.operator.namespaces) -}}
-{{- end -}}
-
-{{/*
-The binding of an admission policy, and then the policy up to its `spec`. It takes a list of the root, a purpose, the suffix
-of the name, and the namespaces, which are empty for all. The purpose is "Mutating", "Validating" or "Warning". For the other
-namespaces, it is "Elsewhere", which validates, or "Unwatched", which warns.
-
-A policy and its binding must state all defaults of `matchConstraints` and `matchResources`, which are atomic. Otherwise a
-server-side apply conflicts with a client-side one, and Argo CD reports a mutating policy as OutOfSync.
-*/}}
-{{- define "leasehold.boundPolicy" -}}
-{{- $root := first . -}}
-{{- $purpose := index . 1 -}}
-{{- $type := ternary "Mutating" "Validating" (eq $purpose "Mutating") -}}
-{{- $name := include "leasehold.uniqueName" (list $root (index . 2)) -}}
-apiVersion: admissionregistration.k8s.io/v1
-kind: {{ $type }}AdmissionPolicyBinding
-metadata:
-  name: {{ $name | quote }}
-  {{- include "leasehold.annotations" (list $root nil) }}
-  labels:
-    {{- include "leasehold.operatorLabels" $root | nindent 4 }}
-spec:
-  policyName: {{ $name | quote }}
-  {{- if eq $type "Validating" }}
-  validationActions: [{{ ternary "Deny" "Warn" (has $purpose (list "Validating" "Elsewhere")) }}]
-  {{- end }}
-  {{- with last . }}
-  matchResources:
-    matchPolicy: Equivalent
-    objectSelector: {}
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: {{ ternary "NotIn" "In" (has $purpose (list "Elsewhere" "Unwatched")) }}
-          values: {{ toJson . }}
-        {{- if eq $purpose "Unwatched" }}
-        - { key: leasehold.dev/watched, operator: NotIn, values: ['true'] }
-        {{- end }}
-  {{- end }}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: {{ $type }}AdmissionPolicy
-metadata:
-  name: {{ $name | quote }}
-  {{- include "leasehold.annotations" (list $root nil) }}
-  labels:
-    {{- include "leasehold.operatorLabels" $root | nindent 4 }}
-{{- end -}}
-
 {{/* CEL for a rule of files/pod-lock-options.yaml: whether the annotation is absent or valid. */}}
 {{- define "leasehold.optionIsValid" -}}
 variables.annotations[?'{{ .key }}'].optMap(value, {{ .valid }}).orValue(true)

@@ -7,7 +7,7 @@ where lookups find nothing, they are ordinary objects that must not be pruned.
 */}}
 {{- if .Values.guard.enabled }}
 {{- $annotations := include "leasehold.kept" . | fromYaml }}
-{{- $labels := include "leasehold.labels" . | fromYaml }}
+{{- $labels := include "leasehold.policyLabels" . | fromYaml }}
 {{- /* Every cluster has this ClusterRole, and installing the guard already needs `get` on ClusterRoles. */}}
 {{- if lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin" }}
 {{- $_ := set $annotations "helm.sh/hook" "pre-install,pre-upgrade" }}

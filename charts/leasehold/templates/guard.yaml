@@ -21,7 +21,7 @@
 {{- $_ := set $variable "expression" (printf "%s + %s" $variable.expression (toJson $.Values.guard.protectedKeys)) }}
 {{- end }}
 {{- end }}
-{{- $labels := include "leasehold.labels" $ | fromYaml }}
+{{- $labels := include (ternary "leasehold.policyLabels" "leasehold.labels" (contains "AdmissionPolicy" $object.kind)) $ | fromYaml }}
 {{- $_ := set $object.metadata "labels" (set $labels "app.kubernetes.io/component" "guard") }}
 {{- with include "leasehold.annotations" (list $ $object.metadata.annotations) | fromYaml }}
 {{- $_ := set $object.metadata "annotations" .annotations }}

@@ -1,8 +1,9 @@
+{{- define "leasehold.jobLockPolicy" }}
 {{- if include "leasehold.podLockPolicies" . }}
 {{- $keys := list }}
 {{- range .Files.Get "files/pod-lock-options.yaml" | fromYamlArray }}{{ $keys = append $keys .key | uniq }}{{ end }}
 # Rejects a manifest whose annotations for Jobs cannot work.
-{{ include "leasehold.podPolicy" (list . "Validating" "-job-lock-request") }}
+{{ include "leasehold.boundManifestPolicy" (dict "root" . "purpose" "Validating" "policy" "-job-lock-request" "namespaces" .Values.operator.namespaces "label" "leasehold.dev/lock") }}
 spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
     {{- include "leasehold.requestVariables" . | nindent 4 }}
@@ -29,3 +30,5 @@ spec:
     - expression: variables.isExempt || variables.jobMistake == ''
       messageExpression: string(variables.jobMistake)
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.jobLockPolicy") }}

@@ -1,36 +1,16 @@
+{{- define "leasehold.labelValuesPolicy" }}
 {{- if or (include "leasehold.podLockPolicies" .) .Values.guard.enabled }}
-{{- $policy := include "leasehold.uniqueName" (list . "-label-values") }}
 {{- $labels := .Files.Get "files/label-values.yaml" | fromYaml }}
 {{- range $name, $kinds := $labels }}
 ---
 # A selector spares other objects the evaluation, such as the heartbeats of nodes. It cannot select one of several labels.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ include "leasehold.uniqueName" (list $ (printf "-label-values-%s" $name)) | quote }}
-  {{- include "leasehold.annotations" (list $ nil) }}
-  labels:
-    {{- include "leasehold.operatorLabels" $ | nindent 4 }}
-spec:
-  policyName: {{ $policy | quote }}
-  validationActions: [Deny]
-  matchResources:
-    matchPolicy: Equivalent
-    namespaceSelector: {}
-    objectSelector:
-      matchExpressions:
-        - { key: leasehold.dev/{{ $name }}, operator: Exists }
-        - { key: leasehold.dev/{{ $name }}, operator: NotIn, values: {{ $kinds.Lease | default $kinds.Namespace | toJson }} }
+{{- $key := print "leasehold.dev/" $name }}
+{{- $isUnknown := list (dict "key" $key "operator" "Exists") (dict "key" $key "operator" "NotIn" "values" ($kinds.Lease | default $kinds.Namespace)) }}
+{{ include "leasehold.binding" (dict "root" $ "purpose" "Validating" "policy" "-label-values" "suffix" (print "-" $name) "labels" $isUnknown) }}
 {{- end }}
 ---
 # Rejects an unknown value of a label, which would have no effect. An update may keep one, so that a leader can renew its Lease.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: {{ $policy | quote }}
-  {{- include "leasehold.annotations" (list . nil) }}
-  labels:
-    {{- include "leasehold.operatorLabels" . | nindent 4 }}
+{{ include "leasehold.policyHead" (list . "ValidatingAdmissionPolicy" "-label-values") }}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -59,3 +39,5 @@ spec:
     {{- end }}
     {{- end }}
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.labelValuesPolicy") }}

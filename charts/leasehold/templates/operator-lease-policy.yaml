@@ -1,9 +1,10 @@
+{{- define "leasehold.operatorLeasePolicy" }}
 {{- if include "leasehold.limitsWrites" . }}
 {{- /* The Role for the operator's election covers all Leases of its own namespace, even if it does not watch it. */}}
 {{- $namespaces := .Values.operator.namespaces }}
 {{- if $namespaces }}{{ $namespaces = append $namespaces (include "leasehold.namespace" .) | uniq }}{{ end }}
 # Limits the operator's permissions on Leases. RBAC alone would let it change those of the control plane and the nodes.
-{{ include "leasehold.boundPolicy" (list . "Validating" "-operator-leases" $namespaces) }}
+{{ include "leasehold.boundPolicy" (list . "Deletion" "-operator-leases" $namespaces) }}
 spec:
   # The heartbeats of nodes pass through this policy, and must not depend on it. An error therefore admits a write, so
   # no expression may fail, or loop over anything that the operator can enlarge.
@@ -68,3 +69,5 @@ spec:
         leasehold's operator may only release this election.
         If another program uses the operator's ServiceAccount, give that program its own account, or set operator.limitWrites=false
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.operatorLeasePolicy") }}

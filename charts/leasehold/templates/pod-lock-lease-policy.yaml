@@ -1,6 +1,7 @@
+{{- define "leasehold.podLockLeasePolicy" }}
 {{- if include "leasehold.podLockPolicies" . }}
 # Rejects `kubectl delete` of a Pod's lock or session. The next Pod would start while the holder still runs.
-{{ include "leasehold.podPolicy" (list . "Validating" "-pod-lock-lease") }}
+{{ include "leasehold.podPolicy" (list . "Deletion" "-pod-lock-lease") }}
 spec:
   # Programs delete their Leases all the time, and must not depend on this policy.
   failurePolicy: Ignore
@@ -54,3 +55,5 @@ spec:
         'this is the session of Pod ' + oldObject.spec.holderIdentity + ', which would lose its lock. Delete the Pod, and the operator deletes the session' +
         '; to take the lock from a Pod that may still run: kubectl leasehold revoke ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --now'
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.podLockLeasePolicy") }}

@@ -1,3 +1,4 @@
+{{- define "leasehold.lockingPodPolicies" }}
 {{- /* A policy that fails closed selects Pods by our label, so that an error in it cannot block other Pods. */}}
 {{- if include "leasehold.addsGate" . }}
 ---
@@ -67,7 +68,8 @@ spec:
     matchPolicy: Equivalent
     namespaceSelector: {}
     objectSelector:
-      matchExpressions: [{ key: leasehold.dev/lock, operator: DoesNotExist }]
+      matchExpressions:
+        {{- include "leasehold.otherPods" "leasehold.dev/lock" | trim | nindent 8 }}
     resourceRules:
       - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods], scope: '*' }
   validations:
@@ -177,3 +179,5 @@ spec:
     {{- include "leasehold.lateLabelValidation" . | nindent 4 }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.lockingPodPolicies") }}

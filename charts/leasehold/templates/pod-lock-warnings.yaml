@@ -1,9 +1,10 @@
+{{- define "leasehold.podLockWarnings" }}
 {{- if include "leasehold.podLockPolicies" . }}
 {{- $options := list "permits" "mode" "until" "at-most" "lock-namespace" "scope" "max-wait" "on-timeout" }}
 {{- $otherNames := list "fence" "leader" "leader-label" "sidecar" "sidecar-port" "sidecar-metrics-port" "sidecar-injected-by" "server" "guard" "reclaim" "watched" }}
 {{- $domain := printf "^%s(([._-][a-z]+)?/|[._-](dev[._-][^/]*|lock)$)" (include "leasehold.withTypo" "leasehold") }}
 # Warns about mistakes in manifests. `leasehold doctor` has the same rules and words, in src/diagnosis/workloads.
-{{ include "leasehold.podPolicy" (list . "Warning" "-pod-lock-manifest") }}
+{{ include "leasehold.boundManifestPolicy" (dict "root" . "purpose" "Warning" "policy" "-pod-lock-manifest" "namespaces" .Values.operator.namespaces "label" "leasehold.dev/lock" "otherPods" true) }}
 spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
     {{- include "leasehold.requestVariables" . | nindent 4 }}
@@ -142,7 +143,7 @@ spec:
 {{- with .Values.operator.namespaces }}
 ---
 # Warns about the label in other namespaces. It cannot reject, because another release may watch them.
-{{ include "leasehold.podPolicy" (list $ "Unwatched" "-pod-lock-unwatched") }}
+{{ include "leasehold.boundManifestPolicy" (dict "root" $ "purpose" "Unwatched" "policy" "-pod-lock-unwatched" "namespaces" . "label" "leasehold.dev/lock") }}
 spec:
   {{- include "leasehold.manifestPolicy" $ | nindent 2 }}
   validations:
@@ -153,3 +154,5 @@ spec:
         request.namespace + "}'; if another release watches it: kubectl label namespace " + request.namespace + ' leasehold.dev/watched=true'
 {{- end }}
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.podLockWarnings") }}

@@ -107,7 +107,7 @@ spec:
     {{- end }}
 ---
 # Warns when a workload is applied, because only an Event reports the rejection of its Pods.
-{{ include "leasehold.podPolicy" (list . "Warning" "-sidecar-manifest") }}
+{{ include "leasehold.boundManifestPolicy" (dict "root" . "purpose" "Warning" "policy" "-sidecar-manifest" "namespaces" .Values.operator.namespaces "label" "leasehold.dev/sidecar" "otherPods" true) }}
 spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
     - name: annotations

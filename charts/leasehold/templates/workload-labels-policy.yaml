@@ -1,7 +1,8 @@
+{{- define "leasehold.workloadLabelsPolicy" }}
 {{- if include "leasehold.podLockPolicies" . }}
 # Rejects a workload, in any namespace, that asks for a lock or a sidecar in a way that has no effect. `leasehold doctor` has the
 # same words. An update may keep an older mistake, so that the workload can still be scaled, suspended and deleted.
-{{ include "leasehold.boundPolicy" (list . "Validating" "-workload-labels" nil) }}
+{{ include "leasehold.boundManifestPolicy" (dict "root" . "purpose" "Validating" "policy" "-workload-labels" "label" "leasehold.dev/sidecar" "otherPods" true) }}
 spec:
   {{- include "leasehold.manifestPolicy" . | nindent 2 }}
     - name: old
@@ -41,3 +42,5 @@ spec:
         strings.quote(dyn(object).{{ . }}.labels['leasehold.dev/sidecar']) + ': use "true" or "false"'
     {{- end }}
 {{- end }}
+{{- end }}
+{{- include "leasehold.renderPolicies" (list . "leasehold.workloadLabelsPolicy") }}

@@ -29,9 +29,11 @@ describe('the files generated from the chart', () => {
   test('in deploy/ contain the same objects as the rendered chart, plus a Namespace', async () => {
     const { stdout } = await promisify(execFile)(await findKubectl(), ['kustomize', 'deploy'], {
       cwd: root,
+      maxBuffer: 1 << 24,
     });
     const built = byName(loadAll(stdout) as Manifest[]);
-    const rendered = byName((await render('--set', 'test=false,rbac.keep=false')).map(withoutHelm));
+    const options = ['--kube-version', '1.33.0', '--set', 'test=false,rbac.keep=false'];
+    const rendered = byName((await render(...options)).map(withoutHelm));
     expect(built.filter(({ kind }) => kind !== 'Namespace')).toEqual(rendered);
     expect(built.filter(({ kind }) => kind === 'Namespace')).toHaveLength(1);
   });

@@ -61,7 +61,10 @@ describe('the rendered chart', () => {
       expect({ kind, ...metadata.labels }).toMatchObject({
         'app.kubernetes.io/name': 'leasehold',
         'app.kubernetes.io/instance': 'leasehold',
-        'app.kubernetes.io/version': expect.stringMatching(/^\d+\./) as string,
+        // An upgrade must not rewrite a policy only for its version.
+        ...(!kind.includes('AdmissionPolicy') && {
+          'app.kubernetes.io/version': expect.stringMatching(/^\d+\./) as string,
+        }),
         'app.kubernetes.io/managed-by': 'Helm',
         'app.kubernetes.io/component': expect.stringMatching(/./) as string,
       });

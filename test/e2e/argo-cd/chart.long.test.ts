@@ -32,7 +32,13 @@ const IN_ONE_NAMESPACE = {
 async function objectsOfChart(world: World): Promise<string[]> {
   const resources = await world.kubectl('api-resources', '--verbs=list,delete', '-o', 'name');
   const names = await world.kubectl(
-    ...['get', resources.trim().replaceAll('\n', ','), '-A', '-l', 'helm.sh/chart'],
+    ...[
+      'get',
+      resources.trim().replaceAll('\n', ','),
+      '-A',
+      '-l',
+      'app.kubernetes.io/managed-by=Helm',
+    ],
     ...['-o', 'jsonpath={range .items[*]}{.kind}/{.metadata.name} {end}'],
   );
   return names.trim().split(' ').sort();

@@ -2,9 +2,10 @@ import { expect, test } from 'vitest';
 import { render, renderFile } from '../../../../harness/helm/helm.ts';
 import { useTools } from '../fixture.ts';
 
-const [PODS, JOBS, LEASES] = ['operator', 'operator-jobs', 'operator-leases'];
+const [PODS, LEASES] = ['operator', 'operator-leases'];
+const JOBS = ['operator-job-deletion', 'operator-jobs'];
 const ACCOUNT = 'leasehold-operator';
-const ALL = [PODS, JOBS, LEASES];
+const ALL = [PODS, ...JOBS, LEASES];
 const limitWrites = true;
 const NO_LOCKS = { podLocks: false };
 const NO_POLICIES = { podLockPolicies: { enabled: false } };
@@ -25,24 +26,24 @@ test.each<[string, readonly string[], object, object?]>([
   ['no Pod locks', [], NO_LOCKS],
   ['only leader labels', [], { ...NO_LOCKS, leaderLabel: true }],
   ['no policies for Pod locks', [], NO_POLICIES],
-  ['limitWrites=false', [PODS, JOBS], { limitWrites: false }],
-  ['an existing account', [PODS, JOBS], { serviceAccount: { create: false } }],
-  ['the account default', [PODS, JOBS], { serviceAccount: { name: 'default' } }],
-  ['another container', [PODS, JOBS], { extraContainers: [{ name: 'a', image: 'a' }] }],
-  ['an application of that account', [PODS, JOBS], {}, applications('leasehold', ACCOUNT)],
+  ['limitWrites=false', [PODS, ...JOBS], { limitWrites: false }],
+  ['an existing account', [PODS, ...JOBS], { serviceAccount: { create: false } }],
+  ['the account default', [PODS, ...JOBS], { serviceAccount: { name: 'default' } }],
+  ['another container', [PODS, ...JOBS], { extraContainers: [{ name: 'a', image: 'a' }] }],
+  ['an application of that account', [PODS, ...JOBS], {}, applications('leasehold', ACCOUNT)],
   ['an application of another account', ALL, {}, applications('leasehold', 'a')],
   ['an application in another namespace', ALL, {}, applications('a', ACCOUNT)],
   [
     "an application of that account in the operator's own namespace",
-    [PODS, JOBS],
+    [PODS, ...JOBS],
     {},
     { namespaceOverride: 'a', ...applications('a', ACCOUNT) },
   ],
-  ['a lock server of that account', [PODS, JOBS], {}, lockServers(undefined, ACCOUNT)],
+  ['a lock server of that account', [PODS, ...JOBS], {}, lockServers(undefined, ACCOUNT)],
   ['a lock server in another namespace', ALL, {}, lockServers('a', ACCOUNT)],
   [
     "the use of a lock server's default account",
-    [PODS, JOBS],
+    [PODS, ...JOBS],
     { serviceAccount: { name: 'leasehold-server-orders' } },
     lockServers(undefined, ''),
   ],

@@ -28,9 +28,10 @@ const MISSPELT_LABELS = [
     (domain) => `${domain}/lock`,
   ),
   ...['leasehold.dev.lock', 'leasehold-lock'],
+  ...['leasehold.io/lock', 'leasehold.io/locks', 'leasehold.com/lock', 'leashold.app/Lock'],
 ];
 /** These may belong to somebody else. */
-const OTHER_DOMAINS = ['leasehold.io/lock', 'leasehold.io/locks'];
+const OTHER_DOMAINS = ['leasehold.com/block', 'leasehold.io/stock'];
 const MISSPELT_OPTIONS: Texts[] = [
   prefixed({ permit: '2' }),
   prefixed({ atMost: '1h' }),
