@@ -78,7 +78,7 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 	}
 	key := holdKey{c.sender, c.url + claim.path}
 	outer, ok := ctx.Value(key).(*Hold)
-	isNested := ok && outer.Valid()
+	isNested := ok && outer.valid()
 	if isNested {
 		if !claim.isShared() || !outer.claim.isShared() {
 			return nil, reentrant(claim.path)
@@ -159,13 +159,16 @@ func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentA
 			claim.query.Set("wait", milliseconds(wait))
 		}
 		sentAt = time.Now()
-		err = c.sendVia(ctx, c.sender, processID, http.MethodPost, claim.path+"?"+claim.query.Encode(), timeout, &granted)
+		post := call{method: http.MethodPost, path: claim.path + "?" + claim.query.Encode(), processID: processID}
+		err = c.sendVia(ctx, c.sender, post, timeout, &granted)
 		var rejection *Error
 		if !errors.As(err, &rejection) || rejection.Status >= http.StatusInternalServerError {
 			mayHold = true
 		}
 		// Even a request that does not wait is repeated once, in case its response was lost.
-		isLast := attempt > 1 && !time.Now().Before(deadline)
+		// An outage that the sidecar reports is a response, and a repetition would only delay it.
+		isOutage := errors.Is(err, ErrUnavailable) && hasResponded(err)
+		isLast := (attempt > 1 || isOutage) && !time.Now().Before(deadline)
 		switch {
 		case err == nil && granted.ID != claim.query.Get("id"):
 			err = c.unexpectedResponse(http.StatusBadGateway, []byte("200 without the id of the request"))
@@ -182,7 +185,7 @@ func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentA
 			return granted, sentAt, mayHold, err
 		}
 		if attempt == 2 {
-			c.warn("waiting for the sidecar", err)
+			c.warn("still waiting for "+claim.path, err)
 		}
 		sleep(ctx, min(retryInterval, time.Until(deadline)))
 		if ctx.Err() != nil {

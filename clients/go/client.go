@@ -40,6 +40,15 @@ var serverSuffix = regexp.MustCompile(`/servers/[^/]+$`)
 // sender is a transport, and what all its clients share. It is compared by pointer.
 type sender struct {
 	http.RoundTripper
+	// stuckLeaders maps a channel to the URL of an election. It is closed when the stuck work has returned.
+	stuckLeaders sync.Map
+}
+
+// call is one request to the sidecar.
+type call struct {
+	method, path string
+	// These are sent as headers, unless they are empty.
+	processID, outcome string
 }
 
 // Client talks to one sidecar. It is safe for concurrent use and needs no closing.
@@ -52,6 +61,8 @@ type Client struct {
 	reserve *reserve           // Nil if the transport cannot be copied.
 	process *processConnection // Nil if there is no direct connection.
 	ttl     *atomic.Int64      // The sidecar's TTL in nanoseconds, or 0 while it is unknown.
+
+	waitsForStuckWork bool
 }
 
 // An Option configures a [Client].
@@ -90,6 +101,10 @@ func WithTransportFunc(newTransport func() http.RoundTripper) Option {
 func WithDefaultHold(hold time.Duration) Option {
 	return func(c *Client) { c.hold = &hold }
 }
+
+// WithWaitForStuckWork makes elections wait for a leader's function without a limit,
+// instead of returning [ErrLeaderStuck]. That function may then work beside the next leader.
+func WithWaitForStuckWork() Option { return func(c *Client) { c.waitsForStuckWork = true } }
 
 // WithLogger sets where the client reports that it waits for an unavailable
 // sidecar, why it lost a lock, or that it could not release one.
@@ -135,27 +150,34 @@ func (c *Client) warn(message string, err error) {
 // send makes one request, and decodes the response into result unless that is nil.
 // If the caller's context ends, the error is that of the context.
 func (c *Client) send(ctx context.Context, method, path string, timeout time.Duration, result any) error {
-	return c.sendVia(ctx, c.sender, "", method, path, timeout, result)
+	return c.sendVia(ctx, c.sender, call{method: method, path: path}, timeout, result)
 }
 
-// sendVia is like send, and names the process connection unless processID is empty.
-func (c *Client) sendVia(ctx context.Context, transport http.RoundTripper, processID, method, path string, timeout time.Duration, result any) error {
+// sendVia is like send, for any transport.
+func (c *Client) sendVia(ctx context.Context, transport http.RoundTripper, call call, timeout time.Duration, result any) error {
 	requestCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(requestCtx, method, c.url+path, nil)
+	request, err := http.NewRequestWithContext(requestCtx, call.method, c.url+call.path, nil)
 	if err != nil {
 		return invalid(err.Error())
 	}
 	// This key lets net/http resend a request if the sidecar has closed an idle connection.
 	request.Header["Idempotency-Key"] = nil
-	if processID != "" {
-		request.Header.Set("Leasehold-Process", processID)
+	if call.processID != "" {
+		request.Header.Set("Leasehold-Process", call.processID)
+	}
+	if call.outcome != "" {
+		request.Header.Set("Leasehold-Outcome", call.outcome)
 	}
 	response, err := transport.RoundTrip(request)
 	var body []byte
 	if err == nil {
 		defer response.Body.Close()
 		body, err = io.ReadAll(response.Body)
+	}
+	if err != nil && requestCtx.Err() != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w at %s within %s: `leasehold sidecar` may be overloaded, "+
+			"or waiting for the API server", ErrUnavailable, c.url, timeout.Round(time.Millisecond)))
 	}
 	if err != nil {
 		// The cause is not wrapped, because its timeout must not match context.DeadlineExceeded.
@@ -165,8 +187,8 @@ func (c *Client) sendVia(ctx context.Context, transport http.RoundTripper, proce
 	if ttl, err := time.ParseDuration(response.Header.Get("Leasehold-Ttl") + "s"); err == nil && ttl > 0 {
 		c.ttl.Store(int64(min(ttl, maxWait)))
 	}
-	if processID != "" && response.Header.Get("Leasehold-Process-Unknown") == processID {
-		c.process.forget(processID)
+	if call.processID != "" && response.Header.Get("Leasehold-Process-Unknown") == call.processID {
+		c.process.forget(call.processID)
 	}
 	if response.StatusCode != http.StatusOK {
 		var failure struct{ Code, Message string }

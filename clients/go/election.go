@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -30,20 +31,28 @@ func (c *Client) Election(name string) *Election {
 // The context of lead is cancelled when the leadership is lost or the leader is
 // asked to resign. Run then campaigns again, once lead has returned. If lead
 // returns for another reason, Run resigns and returns the error of lead.
+//
+// lead must block until its context is cancelled. If it returns nil before that, Run
+// returns [ErrLeaderReturned]. If lead has never used its context, it may have left
+// work running, so this process keeps the term until it ends or campaigns again.
+//
+// lead runs on a goroutine of its own; a panic reaches the caller of Run. If lead still
+// runs 30 seconds after a loss, Run returns [ErrLeaderStuck], and the caller must end the
+// process. If lead has never used its context, that happens before the next leader can start.
 func (e *Election) Run(ctx context.Context, lead func(context.Context, *Hold) error) error {
 	for {
-		again, err := e.term(ctx, lead, http.StatusTooManyRequests, http.StatusForbidden, http.StatusInternalServerError)
+		again, err := e.term(ctx, lead, true, http.StatusTooManyRequests, http.StatusForbidden, http.StatusInternalServerError)
 		if !again {
 			return err
 		}
 	}
 }
 
-// RunOnce is like Run, but returns after one term. It returns the error of lead,
-// joined with [ErrLost] if the leadership was lost. It also returns if the sidecar
-// lacks a permission.
+// RunOnce is like Run, but returns after one term, which lead may end by returning.
+// It returns the error of lead, joined with [ErrLost] if the leadership was lost. It
+// also returns if the sidecar lacks a permission.
 func (e *Election) RunOnce(ctx context.Context, lead func(context.Context, *Hold) error) error {
-	_, err := e.term(ctx, lead, http.StatusTooManyRequests)
+	_, err := e.term(ctx, lead, false, http.StatusTooManyRequests)
 	return err
 }
 
@@ -66,12 +75,16 @@ func (e *Election) campaign(ctx context.Context, retried []int) (*Hold, error) {
 }
 
 // term reports whether the term was ended from outside, so that Run campaigns again.
-func (e *Election) term(ctx context.Context, lead func(context.Context, *Hold) error, retried ...int) (again bool, err error) {
+// If mustLast is true, lead must not return nil before it is told to stop.
+func (e *Election) term(ctx context.Context, lead func(context.Context, *Hold) error, mustLast bool, retried ...int) (again bool, err error) {
+	if err := e.awaitStuckLeaders(ctx); err != nil {
+		return false, err
+	}
 	hold, err := e.campaign(ctx, retried)
 	if err != nil {
 		return errors.Is(err, ErrLost), err
 	}
-	leading, cancel := context.WithCancelCause(hold.Context())
+	leading, cancel := context.WithCancelCause(hold.work)
 	defer cancel(nil)
 	go func() {
 		select {
@@ -80,12 +93,55 @@ func (e *Election) term(ctx context.Context, lead func(context.Context, *Hold) e
 		case <-leading.Done():
 		}
 	}()
-	err = hold.run(func() error {
-		err := lead(leading, hold)
-		hold.Valid() // Notices a deadline whose timer is late.
-		cause := context.Cause(leading)
-		again = ctx.Err() == nil && (errors.Is(cause, ErrLost) || errors.Is(cause, ErrResignRequested))
+	var wasEnded atomic.Bool
+	isStuck, err := e.supervise(hold, func() error {
+		err := lead(observedContext{leading, hold}, hold)
+		// These checks read the sources of the cancellation, which may not have reached leading yet.
+		isValid := hold.valid()
+		if ctx.Err() != nil {
+			return err
+		}
+		wasEnded.Store(isClosed(hold.lost) || isClosed(hold.requested))
+		if mustLast && err == nil && isValid && !wasEnded.Load() {
+			hold.abandoned.Store(!hold.observed.Load())
+			return ErrLeaderReturned
+		}
 		return err
 	})
-	return again, err
+	return !isStuck && wasEnded.Load(), err
+}
+
+// observedContext notes that the work can see the end of its term. A derived context counts, as it calls Done.
+type observedContext struct {
+	context.Context
+	term *Hold
+}
+
+func (c observedContext) Done() <-chan struct{} {
+	c.term.observed.Store(true)
+	return c.Context.Done()
+}
+
+func (c observedContext) Err() error {
+	c.term.observed.Store(true)
+	return c.Context.Err()
+}
+
+// termKey finds the context of the enclosing term.
+type termKey struct{}
+
+func (c observedContext) Value(key any) any {
+	if key == (termKey{}) {
+		return c.Context
+	}
+	return c.Context.Value(key)
+}
+
+func isClosed(channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
+	}
 }

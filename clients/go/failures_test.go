@@ -23,7 +23,6 @@ func rejection(status int) *http.Response {
 }
 
 func TestLossStopsTheWorkOfEveryKindOfHold(t *testing.T) {
-	type work = func(context.Context, *leasehold.Hold) error
 	ctx := context.Background()
 	for name, enter := range map[string]func(*leasehold.Client, work) error{
 		"Lock":      func(c *leasehold.Client, w work) error { return c.Lock("a").Run(ctx, w) },
@@ -51,7 +50,7 @@ func TestLossStopsTheWorkOfEveryKindOfHold(t *testing.T) {
 					wantError(t, enter(client, func(ctx context.Context, _ *leasehold.Hold) error {
 						fake.SetUnavailable(outage)
 						fake.Lose("a")
-						time.Sleep(31 * time.Second)
+						<-ctx.Done()
 						wantError(t, context.Cause(ctx), leasehold.ErrLost)
 						return nil
 					}), leasehold.ErrLost)
@@ -86,7 +85,7 @@ func TestLossLogsItsCause(t *testing.T) {
 }
 
 func TestElectionOutlastsTemporaryRejections(t *testing.T) {
-	for status, want := range map[int]error{403: nil, 429: nil, 500: nil, 400: leasehold.ErrInvalid, 409: leasehold.ErrConflict} {
+	for status, want := range map[int]error{403: errWork, 429: errWork, 500: errWork, 400: leasehold.ErrInvalid, 409: leasehold.ErrConflict} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			client, _ := leasehold.New(quiet, leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
@@ -95,7 +94,7 @@ func TestElectionOutlastsTemporaryRejections(t *testing.T) {
 				}
 				return grantFor(r, 12), nil
 			})))
-			wantError(t, client.Election("a").Run(t.Context(), nothing), want)
+			wantError(t, client.Election("a").Run(t.Context(), failing), want)
 		})
 	}
 }

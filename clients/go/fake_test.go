@@ -20,4 +20,8 @@ func TestFakeChecksTheOptionsOfACronJob(t *testing.T) {
 	check(t, run(leasehold.WithTimeZone("Europe/Berlin")))
 	wantError(t, run(leasehold.WithTimeZone("Europe/Munich")), leasehold.ErrInvalid)
 	wantError(t, run(leasehold.WithTimeZone("Local")), leasehold.ErrInvalid)
+	check(t, run(leasehold.WithTimeZone("UTC")))
+	check(t, run(leasehold.WithTimeZone("GMT")))
+	wantError(t, run(leasehold.WithTimeZone("CET")), leasehold.ErrInvalid)
+	wantError(t, run(leasehold.WithTimeZone("EST")), leasehold.ErrInvalid)
 }

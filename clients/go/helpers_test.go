@@ -10,6 +10,10 @@ import (
 
 func nothing(context.Context, *leasehold.Hold) error { return nil }
 
+var errWork = errors.New("the work has failed")
+
+func failing(context.Context, *leasehold.Hold) error { return errWork }
+
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -46,6 +47,10 @@ type Hold struct {
 	lost      chan struct{}
 	requested chan struct{}
 	releasing sync.Once
+	// observed is whether the application has ever done something that would show it a loss.
+	observed atomic.Bool
+	// abandoned is whether a leader's function has returned, and may have left its work running.
+	abandoned atomic.Bool
 
 	mu        sync.Mutex
 	deadline  time.Time
@@ -65,14 +70,17 @@ func (h *Hold) start(ctx context.Context, deadline time.Time) {
 	h.lost, h.requested = make(chan struct{}), make(chan struct{})
 	h.deadline = deadline
 	h.noteRequestLocked(h.granted)
-	h.expiry = time.AfterFunc(time.Until(deadline), func() { h.Valid() })
+	h.expiry = time.AfterFunc(time.Until(deadline), func() { h.valid() })
 	h.keepAlive = time.AfterFunc(min(keepAliveDelay, time.Until(deadline)/3), h.renewUntilEnd)
 }
 
 // Context returns a context for the protected work. It derives from the context
 // of the acquisition, and is also cancelled when the hold ends. After a loss, its
 // [context.Cause] is [ErrLost].
-func (h *Hold) Context() context.Context { return h.work }
+func (h *Hold) Context() context.Context {
+	h.observed.Store(true)
+	return h.work
+}
 
 // Fence returns the fencing token.
 func (h *Hold) Fence() Fence { return h.granted.Fence }
@@ -81,6 +89,11 @@ func (h *Hold) Fence() Fence { return h.granted.Fence }
 // is correct even right after a pause, when the context may not be cancelled yet.
 // Once false, it stays false.
 func (h *Hold) Valid() bool {
+	h.observed.Store(true)
+	return h.valid()
+}
+
+func (h *Hold) valid() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.validLocked()
@@ -88,7 +101,10 @@ func (h *Hold) Valid() bool {
 
 // Lost returns a channel that is closed when the hold is lost. A release does not
 // close it.
-func (h *Hold) Lost() <-chan struct{} { return h.lost }
+func (h *Hold) Lost() <-chan struct{} {
+	h.observed.Store(true)
+	return h.lost
+}
 
 // ReleaseRequested returns a channel that is closed when somebody asks for the
 // lock, or the sidecar shuts down. The hold stays valid: the holder decides.
@@ -111,7 +127,7 @@ func (h *Hold) ReleaseReason() string {
 // sidecar is unavailable, it gives up after 3 to 8 seconds, and the lock expires.
 func (h *Hold) Release() error { return h.release(nil) }
 
-// release records workErr as the outcome if the hold is the run of a job.
+// release reports how the work has ended. From that, the sidecar decides when the hold passes on.
 func (h *Hold) release(workErr error) error {
 	h.mu.Lock()
 	if h.validLocked() {
@@ -130,9 +146,10 @@ func (h *Hold) release(workErr error) error {
 			h.client.warn("lost "+h.claim.path, lossCause)
 		}
 		path := h.path + h.claim.releaseQuery(cmp.Or(workErr, lost))
+		request := call{method: http.MethodDelete, path: path, outcome: h.outcome(workErr, lost)}
 		ctx := context.WithoutCancel(h.life)
 		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
-			err := h.send(ctx, http.MethodDelete, path, time.Until(deadline)+responseGrace, nil)
+			err := h.send(ctx, request, time.Until(deadline)+responseGrace, nil)
 			if err == nil || errors.Is(err, ErrLost) {
 				return
 			}
@@ -143,6 +160,26 @@ func (h *Hold) release(workErr error) error {
 		}
 	})
 	return lost
+}
+
+func (h *Hold) outcome(workErr, lost error) string {
+	switch {
+	case h.abandoned.Load():
+		return "abandoned"
+	case lost != nil, workErr != nil && wasToldToStop(h.work):
+		return "interrupted"
+	case workErr != nil:
+		return "failed"
+	default:
+		return "done"
+	}
+}
+
+// wasToldToStop reports whether an enclosing hold was lost, or an enclosing term is ending. Any
+// other cancellation may be the timeout of a request, and a delay after each would stall a busy lock.
+func wasToldToStop(ctx context.Context) bool {
+	term, isNested := ctx.Value(termKey{}).(context.Context)
+	return errors.Is(context.Cause(ctx), ErrLost) || isNested && term.Err() != nil
 }
 
 // run calls work and releases the hold, also if work panics.
@@ -204,10 +241,10 @@ func (h *Hold) renewUntilEnd() {
 			h.endLocked(ErrLost)
 		}
 	}()
-	for h.Valid() {
+	for h.valid() {
 		delay := max(h.remaining()/3, minRenewDelay)
 		renewAt := time.Now().Add(delay)
-		for wait := delay; wait >= minRenewDelay && h.Valid(); wait = time.Until(renewAt) {
+		for wait := delay; wait >= minRenewDelay && h.valid(); wait = time.Until(renewAt) {
 			if h.poll(wait, wait+delay/4) != nil {
 				sleep(h.life, min(retryInterval, time.Until(renewAt)))
 			}
@@ -221,7 +258,7 @@ func (h *Hold) renewUntilEnd() {
 func (h *Hold) renewWithRetries() {
 	pending, succeed := context.WithCancel(h.life)
 	defer succeed()
-	for pending.Err() == nil && h.Valid() {
+	for pending.Err() == nil && h.valid() {
 		attempt, fail := context.WithCancel(pending)
 		go func() {
 			defer fail()
@@ -264,7 +301,7 @@ func (h *Hold) poll(wait, timeout time.Duration) error {
 
 // exchange sends a request about this hold, and notes a loss or a request to release.
 func (h *Hold) exchange(method, query string, timeout time.Duration) (response grant, err error) {
-	err = h.send(h.life, method, h.path+query, timeout, &response)
+	err = h.send(h.life, call{method: method, path: h.path + query}, timeout, &response)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if errors.Is(err, ErrLost) {

@@ -76,19 +76,19 @@ func (r *reserve) remove() {
 }
 
 // send uses the client's other connections if no reserved one is free in time.
-func (r *reserve) send(ctx context.Context, c *Client, method, path string, timeout time.Duration, result any) error {
+func (r *reserve) send(ctx context.Context, c *Client, call call, timeout time.Duration, result any) error {
 	deadline := time.Now().Add(timeout)
 	var connection *reserved
-	if method == http.MethodPut {
+	if call.method == http.MethodPut {
 		connection = r.await(ctx, timeout/2)
 	} else if len(r.idle) > 1 {
 		// A release waits for the API server, so it leaves the last connection to renewals.
 		connection = r.poll()
 	}
 	if connection == nil {
-		return c.send(ctx, method, path, time.Until(deadline), result)
+		return c.sendVia(ctx, c.sender, call, time.Until(deadline), result)
 	}
-	err := connection.send(ctx, c, method, path, time.Until(deadline), result)
+	err := connection.send(ctx, c, call, time.Until(deadline), result)
 	r.put(connection, hasResponded(err), true)
 	return err
 }
@@ -152,7 +152,7 @@ func (r *reserve) isShort() bool {
 // maintain opens connections and keeps them from becoming idle for too long.
 func (r *reserve) maintain(ctx context.Context, c *Client) {
 	ping := func(connection *reserved) bool {
-		return hasResponded(connection.send(ctx, c, http.MethodGet, "/healthz", requestTimeout, nil))
+		return hasResponded(connection.send(ctx, c, call{method: http.MethodGet, path: "/healthz"}, requestTimeout, nil))
 	}
 	for ctx.Err() == nil {
 		for range len(r.idle) {
@@ -173,9 +173,9 @@ func (r *reserve) maintain(ctx context.Context, c *Client) {
 	}
 }
 
-func (r *reserved) send(ctx context.Context, c *Client, method, path string, timeout time.Duration, result any) error {
+func (r *reserved) send(ctx context.Context, c *Client, call call, timeout time.Duration, result any) error {
 	r.usedAt = time.Now()
-	return c.sendVia(ctx, r.transport, "", method, path, timeout, result)
+	return c.sendVia(ctx, r.transport, call, timeout, result)
 }
 
 func (r *reserved) close() {
@@ -213,12 +213,12 @@ func (h *Hold) endReservationLocked() {
 }
 
 // send uses the reserved connections, except for a long poll, which would occupy one.
-func (h *Hold) send(ctx context.Context, method, path string, timeout time.Duration, result any) error {
+func (h *Hold) send(ctx context.Context, call call, timeout time.Duration, result any) error {
 	h.mu.Lock()
 	reserves := h.reserves
 	h.mu.Unlock()
-	if !reserves || method == http.MethodGet {
-		return h.client.send(ctx, method, path, timeout, result)
+	if !reserves || call.method == http.MethodGet {
+		return h.client.sendVia(ctx, h.client.sender, call, timeout, result)
 	}
-	return h.client.reserve.send(ctx, h.client, method, path, timeout, result)
+	return h.client.reserve.send(ctx, h.client, call, timeout, result)
 }

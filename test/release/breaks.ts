@@ -44,6 +44,11 @@ export const BREAKS: readonly Break[] = [
   { step: 'A Python leader must not return without a check of its term.' },
   { step: 'A Python leader that ignores a loss ends its process' },
   { step: 'Holds of the clients pass on later after an abort.' },
+  { step: 'A Go leader must block while it leads.' },
+  { step: 'A stuck Go leader ends its call.' },
+  { step: 'A Java leader must check its term.' },
+  { step: 'A stuck Java leader halts the JVM.' },
+  { step: 'The fakes of Go and Java reject ambiguous schedules.' },
 
   // Commands
   { step: 'A fully redirected job ignores SIGHUP.' },

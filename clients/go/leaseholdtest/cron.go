@@ -17,10 +17,11 @@ var (
 		"@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
 		"@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *",
 	}
-	monthNumbers   = strings.NewReplacer(strings.Fields("jan 1 feb 2 mar 3 apr 4 may 5 jun 6 jul 7 aug 8 sep 9 oct 10 nov 11 dec 12")...)
-	weekdayNumbers = strings.NewReplacer(strings.Fields("-sun -7 sun 0 mon 1 tue 2 wed 3 thu 4 fri 5 sat 6 7-7 7 7- 0-")...)
-	cronRange      = regexp.MustCompile(`^(?:[*?]|(\d+)(?:-(\d+))?)(?:/(\d+))?$`)
-	weekdaySuffix  = regexp.MustCompile(`(#[1-5]|#?l)$`)
+	monthNumbers      = strings.NewReplacer(strings.Fields("jan 1 feb 2 mar 3 apr 4 may 5 jun 6 jul 7 aug 8 sep 9 oct 10 nov 11 dec 12")...)
+	weekdayNumbers    = strings.NewReplacer(strings.Fields("-sun -7 sun 0 mon 1 tue 2 wed 3 thu 4 fri 5 sat 6 7-7 7 7- 0-")...)
+	cronRange         = regexp.MustCompile(`^(?:[*?]|(\d+)(?:-(\d+))?)(?:/(\d+))?$`)
+	openStepAfterPlus = regexp.MustCompile(`^\+\w+/`)
+	weekdaySuffix     = regexp.MustCompile(`(#[1-5]|#?l)$`)
 )
 
 // cronGap validates the cron expression, and returns the time between its closest
@@ -32,6 +33,7 @@ func (p *parser) cronGap() time.Duration {
 	if p.check(len(fields) == 5 || hasSeconds, "cron is %q: give 5 fields, or 6 with a second first", text); p.err != nil {
 		return 0
 	}
+	p.checkDays(fields[len(fields)-3], fields[len(fields)-1], hasSeconds)
 	if !hasSeconds {
 		fields = slices.Insert(fields, 0, "0")
 	}
@@ -66,6 +68,7 @@ func (p *parser) cronDays(day, month, weekday string) (due []int) {
 			days = append(days, p.cronValues(part, 1, 31, 31)...)
 		}
 	}
+	p.check(!openStepAfterPlus.MatchString(weekday), "a step after + in cron needs a range, such as +1-5/2")
 	weekdays := map[string]bool{} // Such as "1" for all Mondays, "1#2" for the second, and "1l" for the last.
 	for _, part := range strings.Split(weekdayNumbers.Replace(strings.TrimPrefix(weekday, "+")), ",") {
 		suffix := weekdaySuffix.FindString(part)

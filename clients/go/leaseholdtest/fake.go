@@ -13,7 +13,8 @@ import (
 // real ones. It is safe for concurrent use.
 //
 // Jobs ignore the clock: each job runs once, and again after [Fake.NextTick].
-// Like one sidecar, it admits 1,000 holders and waiters.
+// There is no crash delay or grace period. Like one sidecar, it admits
+// 1,000 holders and waiters.
 type Fake struct {
 	mu          sync.Mutex
 	resources   map[string]*resource // By server and name.

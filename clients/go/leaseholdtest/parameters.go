@@ -88,6 +88,7 @@ func (p *parser) job() parameters {
 	} else {
 		every = p.cronGap()
 		p.check(!p.Has("timeZone") || isTimeZone(p.Get("timeZone")), "timeZone is %q: give an IANA name", p.Get("timeZone"))
+		p.check(!isAbbreviation(p.Get("timeZone")), "timeZone %q is an abbreviation: give an IANA name in the form Area/City", p.Get("timeZone"))
 	}
 	p.check(atLeast < every, "atLeast must be shorter than the time between ticks")
 	return parameters{

@@ -103,7 +103,11 @@ func execute(command string, r request) (fields, error) {
 		if r.Has("every") {
 			schedule = leasehold.Every(r.duration("every"))
 		}
-		ran, err := client.Job(name, schedule, r.duration("atMost")).TryRun(h.ctx,
+		var options []leasehold.JobOption
+		if r.Has("timeZone") {
+			options = append(options, leasehold.WithTimeZone(r.Get("timeZone")))
+		}
+		ran, err := client.Job(name, schedule, r.duration("atMost"), options...).TryRun(h.ctx,
 			func(ctx context.Context, run *leasehold.JobRun) error {
 				h.tick = run.Tick
 				return h.body(ctx, run.Hold)

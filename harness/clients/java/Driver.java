@@ -14,8 +14,9 @@ import java.io.InputStreamReader;
 import java.math.BigInteger;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.time.DateTimeException;
 import java.time.Duration;
-import java.time.ZoneOffset;
+import java.time.ZoneId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -185,9 +186,10 @@ public final class Driver {
             throw new IllegalArgumentException("such a job does not compile in Java");
         }
         Duration atMost = millis(arguments.get("atMost"));
+        ZoneId zone = ZoneId.of(arguments.getOrDefault("timeZone", "UTC"));
         return arguments.containsKey("every")
                 ? client.job(arguments.get("name"), millis(arguments.get("every")), atMost)
-                : client.job(arguments.get("name"), arguments.get("cron"), ZoneOffset.UTC, atMost);
+                : client.job(arguments.get("name"), arguments.get("cron"), zone, atMost);
     }
 
     private static String format(Status status) {
@@ -203,7 +205,7 @@ public final class Driver {
     private static String kind(Exception error) {
         if (error instanceof WorkException) return "work";
         if (error instanceof InterruptedException) return "cancelled";
-        if (error instanceof IllegalArgumentException) return "invalid";
+        if (error instanceof IllegalArgumentException || error instanceof DateTimeException) return "invalid";
         if (error instanceof AlreadyHeldException) return "reentrant";
         return switch (error instanceof LeaseholdException e ? e.status() : 0) {
             case 409 -> "conflict";

@@ -24,7 +24,7 @@ final class Acquirer {
         if (Thread.interrupted()) throw new InterruptedException();
         Owner owner = new Owner(Thread.currentThread(), resource);
         List<Owned> earlier =
-                holds.getOrDefault(owner, List.of()).stream().filter(owned -> owned.hold.isValid()).toList();
+                holds.getOrDefault(owner, List.of()).stream().filter(owned -> owned.hold.isHeld()).toList();
         if (earlier.isEmpty()) return create(owner, options, wait);
         if (!isShared(options) || !earlier.stream().allMatch(Owned::shared)) throw alreadyHeld(resource);
         try {

@@ -1,6 +1,5 @@
 package dev.leasehold;
 
-
 /** Takes part in an {@link Election} until it is closed. Its thread keeps the JVM running. */
 public final class Candidacy implements AutoCloseable {
     private static final long CAMPAIGN_DELAY_MILLIS = 1_000;
@@ -25,7 +24,9 @@ public final class Candidacy implements AutoCloseable {
     /** Returns whether this candidate leads now. */
     public boolean isLeader() {
         Hold current = term;
-        return current != null && current.isValid();
+        if (current == null) return false;
+        // A call from a health check does not show that the work would stop.
+        return Thread.currentThread() == thread ? current.isValid() : current.isHeld();
     }
 
     /**
@@ -54,6 +55,7 @@ public final class Candidacy implements AutoCloseable {
                 election.lead(hold -> {
                     term = hold;
                     if (!closed) leader.run(hold);
+                    if (!closed && !hold.isStopping() && !hold.wasCheckedByAcquiringThread()) onEarlyReturn(election, hold);
                 });
             } catch (InterruptedException e) {
                 // Only `closed` ends the campaign.
@@ -63,5 +65,19 @@ public final class Candidacy implements AutoCloseable {
             }
             delayMillis = term == null ? REJECTION_DELAY_MILLIS : CAMPAIGN_DELAY_MILLIS;
         }
+    }
+
+    /** The callback has returned while it leads, and may have left its work running. */
+    private void onEarlyReturn(Election election, Hold hold) {
+        String problem = "the callback has returned while it leads, and has never called shouldStop()."
+                + " Start the work, wait until shouldStop() is true, and stop the work. For work that ends, use lead().";
+        if (hold.wasObserved()) {
+            // Other threads or listeners watch the term. A normal release would not complete whenLost().
+            hold.lose(new LockLostException("LOST", problem, null));
+            return;
+        }
+        closed = true;
+        hold.close(Outcome.ABANDONED, null);
+        Log.error("No longer campaigning in " + election + ", whose term this process keeps: " + problem, null);
     }
 }

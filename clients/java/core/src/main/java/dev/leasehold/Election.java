@@ -9,16 +9,21 @@ import java.util.Objects;
  * <p>The callback is interrupted when leadership is lost, and when somebody asks the leader to
  * resign. It must then return; {@link Hold#shouldStop} tells it the same.
  * After a request to resign, its hold stays valid until it has.
+ *
+ * <p>If the callback still runs 30 seconds after a loss, the JVM halts. If it has never checked its
+ * hold, that happens before the next leader can start. See {@link #withExitOnStuckWork}.
  */
 public final class Election {
     private final Acquirer acquirer;
     private final Resource resource;
     private final Options options;
+    private final boolean exitOnStuckWork;
 
-    Election(Acquirer acquirer, Resource resource, Options options) {
+    Election(Acquirer acquirer, Resource resource, Options options, boolean exitOnStuckWork) {
         this.acquirer = acquirer;
         this.resource = resource;
         this.options = options;
+        this.exitOnStuckWork = exitOnStuckWork;
     }
 
     /**
@@ -30,8 +35,14 @@ public final class Election {
         Hold term = acquirer.acquire(resource, options.values(), ChronoUnit.FOREVER.getDuration());
         Scope scope = new Scope(term);
         term.whenReleaseRequested().thenRun(() -> scope.interrupt("a request to resign"));
+        StopMonitor monitor = new StopMonitor(term, acquirer.sidecar.clock, options);
+        if (exitOnStuckWork && acquirer.sidecar.transport instanceof HttpTransport) monitor.start();
         scope.<Void, E>call(hold -> {
-            leader.run(hold);
+            try {
+                leader.run(hold);
+            } finally {
+                monitor.onWorkEnded();
+            }
             return null;
         });
     }
@@ -40,9 +51,22 @@ public final class Election {
      * Campaigns on a new thread until the candidacy is closed, and runs the callback in each term.
      * When the callback returns or throws, the candidate resigns and campaigns again a second later.
      * Failures are logged.
+     *
+     * <p>The callback must not leave work running. If it returns although it leads and has never checked
+     * its hold, an error is logged and the candidacy ends. This process then keeps the term until it
+     * ends or campaigns again.
      */
     public Candidacy start(Action<Hold, ?> leader) {
         return Candidacy.start(this, Objects.requireNonNull(leader, "leader"));
+    }
+
+    /**
+     * Returns a copy that does or does not halt the JVM if the callback ignores the loss of its term.
+     * The default is true; with false, two leaders can work at the same time. An election of
+     * {@link FakeLeasehold} never halts.
+     */
+    public Election withExitOnStuckWork(boolean exit) {
+        return new Election(acquirer, resource, options, exit);
     }
 
     /** Returns the leader as the only holder, if there is one. */

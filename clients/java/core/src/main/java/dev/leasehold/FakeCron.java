@@ -41,6 +41,8 @@ final class FakeCron {
                 values(fields[0], 0, 59, 60), values(fields[1], 0, 59, 60), values(fields[2], 0, 23, 24),
                 days(fields[3], fields[4], fields[5]));
         require(!levels.get(3).isEmpty(), "its moment never comes");
+        String ambiguity = FakeAmbiguities.ofDays(fields[3], fields[5], hasSeconds);
+        require(ambiguity == null, ambiguity);
         long gap = Integer.MAX_VALUE;
         long span = 0; // From the first to the last tick within one unit of a level.
         for (int level = 0; level < levels.size(); level++) {
@@ -74,8 +76,9 @@ final class FakeCron {
     }
 
     private static Predicate<LocalDate> byWeekday(String field) {
+        require(!field.matches("\\+\\w+/.*"), "a step after + needs a range, such as +1-5/2");
         Set<String> weekdays = new HashSet<>(); // Such as "1" for all Mondays, "1#2" for the second, "1l" for the last.
-        String text = numbered(field.replaceFirst("^\\+", "").replace("-sun", "-7"), WEEKDAYS, 0);
+        String text = numberedWeekdays(field.replaceFirst("^\\+", ""));
         for (String part : text.replace("#l", "l").split(",", -1)) {
             String range = part.replaceFirst("(#[1-5]|l)$", "").replaceFirst("^7-(?!7)", "0-");
             values(range, 0, 7, 7).forEach(value -> weekdays.add(value % 7 + part.substring(range.length())));
@@ -86,6 +89,10 @@ final class FakeCron {
                     || weekdays.contains(key + "#" + (date.getDayOfMonth() + 6) / 7)
                     || weekdays.contains(key + "l") && date.getDayOfMonth() + 7 > date.lengthOfMonth();
         };
+    }
+
+    static String numberedWeekdays(String field) {
+        return numbered(field.replace("-sun", "-7"), WEEKDAYS, 0);
     }
 
     private static String numbered(String field, String names, int first) {

@@ -5,7 +5,8 @@ import java.util.Objects;
 
 /**
  * An in-memory sidecar for unit tests. Its clients are real {@link LeaseholdClient}s: locks exclude
- * each other, waiters queue, tokens grow, and timeouts pass in real time.
+ * each other, waiters queue, tokens grow, and timeouts pass in real time. There is no crash
+ * delay or grace period.
  *
  * <pre>{@code
  * FakeLeasehold fake = new FakeLeasehold();

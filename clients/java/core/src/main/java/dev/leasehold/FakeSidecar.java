@@ -138,6 +138,9 @@ final class FakeSidecar implements Transport {
         if (resource.server() != null && claim.nanos("lockDelay", Duration.ZERO) > 0) {
             return "locks of a lock server have no lockDelay";
         }
+        if (FakeAmbiguities.isAbbreviation(parameters.getOrDefault("timeZone", "UTC"))) {
+            return "timeZone " + parameters.get("timeZone") + " is an abbreviation: give an IANA name in the form Area/City";
+        }
         long atLeast = claim.nanos("atLeast", Duration.ZERO);
         Duration cronGap = parameters.containsKey("cron") ? FakeCron.shortestGap(parameters.get("cron")) : Duration.ZERO;
         if (resource.kind() == Resource.Kind.JOB && atLeast >= claim.nanos("every", cronGap)) {

@@ -30,6 +30,9 @@ public class Hold implements AutoCloseable {
     private final Signal<String> releaseRequest = new Signal<>();
     /** Why this process wants the work to end, although the hold is valid. */
     private final Signal<String> stopRequest = new Signal<>();
+    private final Thread acquiringThread = Thread.currentThread();
+    private volatile boolean observed;
+    private volatile boolean checkedByAcquiringThread;
 
     // Nothing blocks while it holds this monitor, so it does not pin virtual threads.
     private final Object monitor = new Object();
@@ -77,7 +80,8 @@ public class Hold implements AutoCloseable {
      * right after a pause of the process. Once false, it stays false.
      */
     public final boolean isValid() {
-        return !remaining().isZero();
+        noteCheck();
+        return isHeld();
     }
 
     /**
@@ -86,7 +90,8 @@ public class Hold implements AutoCloseable {
      * survives a {@code catch (Exception e)}.
      */
     public final boolean shouldStop() {
-        return !isValid() || releaseRequest.value().isPresent() || stopRequest.value().isPresent();
+        noteCheck();
+        return isStopping();
     }
 
     /**
@@ -94,7 +99,8 @@ public class Hold implements AutoCloseable {
      * Its callbacks may block.
      */
     public final CompletableFuture<LockLostException> whenLost() {
-        return loss.subscribe();
+        observed = true;
+        return subscribeToLoss();
     }
 
     /** Returns why somebody asks this holder to release, if anybody does. The holder decides. */
@@ -124,11 +130,14 @@ public class Hold implements AutoCloseable {
      * Releases the hold, even on an interrupted thread. Further calls do nothing. If the sidecar is
      * unreachable, a warning is logged and the hold expires there.
      *
+     * <p>This method cannot see how the work has ended. So the next holder waits for the crash delay
+     * if the JVM shuts down, or if a callback around this call has been told to stop.
+     *
      * @throws LockLostException if the hold was lost before
      */
     @Override
     public final void close() {
-        close(null);
+        close(Scope.isCallerStopping() ? Outcome.INTERRUPTED : Outcome.DONE, null);
     }
 
     @Override
@@ -136,8 +145,8 @@ public class Hold implements AutoCloseable {
         return resource + " with fence " + fence;
     }
 
-    /** Like {@link #close()}. The run of a job is recorded as failed unless {@code failure} is null. */
-    final void close(String failure) {
+    /** Like {@link #close()}. The run of a job stores {@code failure}, which may be null. */
+    final void close(Outcome outcome, String failure) {
         synchronized (monitor) {
             if (closed) return;
             remaining(); // Records a loss that the timer has not seen yet.
@@ -147,13 +156,15 @@ public class Hold implements AutoCloseable {
         LockLostException lost = loss.value().orElse(null);
         if (lost == null) {
             try {
-                sidecar.release(resource, id, failure, RELEASE_RETRY_PERIOD);
+                sidecar.release(resource, id, outcome, failure, RELEASE_RETRY_PERIOD);
             } finally {
                 sidecar.transport.unreserve(id);
             }
             return;
         }
-        sidecar.release(resource, id, lost.getMessage(), Duration.ZERO);
+        // A run that has exceeded atMost blocks the next ticks until this release.
+        Duration retryFor = resource.kind() == Resource.Kind.JOB ? RELEASE_RETRY_PERIOD : Duration.ZERO;
+        sidecar.release(resource, id, Outcome.INTERRUPTED, lost.getMessage(), retryFor);
         // A new exception has the caller's stack, and cannot suppress itself if the caller has thrown `lost`.
         throw new LockLostException(lost.code(), lost.getMessage(), lost.getCause());
     }
@@ -166,7 +177,7 @@ public class Hold implements AutoCloseable {
             Duration delay = Durations.min(RENEWAL_START_DELAY, grant.remaining(sidecar.clock).dividedBy(3));
             timer = Threads.schedule(delay, () -> {
                 checkExpiry();
-                if (isValid()) Threads.executeWithRetries(Threads.WORKERS, this::keepAlive);
+                if (isHeld()) Threads.executeWithRetries(Threads.WORKERS, this::keepAlive);
             });
         }
         sidecar.transport.register(id, this);
@@ -184,6 +195,36 @@ public class Hold implements AutoCloseable {
                 Threads.WORKERS, () -> Log.warn("Lost " + resource + ": " + reason.getMessage()));
     }
 
+    /** Like {@link #isValid}. The library's own calls must not count as the application's checks. */
+    final boolean isHeld() {
+        return !remaining().isZero();
+    }
+
+    /** The library's own {@link #shouldStop}. */
+    final boolean isStopping() {
+        return !isHeld() || releaseRequest.value().isPresent() || stopRequest.value().isPresent();
+    }
+
+    /** Returns whether the library stops the work. The holder of a lock may ignore a request to release. */
+    final boolean mustStop() {
+        boolean resigns = resource.kind() == Resource.Kind.ELECTION && releaseRequest.value().isPresent();
+        return resigns || loss.value().isPresent() || stopRequest.value().isPresent();
+    }
+
+    /** The library's own {@link #whenLost}. */
+    final CompletableFuture<LockLostException> subscribeToLoss() {
+        return loss.subscribe();
+    }
+
+    /** Returns whether any code of the application has checked this hold, or subscribed to its loss. */
+    final boolean wasObserved() {
+        return observed;
+    }
+
+    final boolean wasCheckedByAcquiringThread() {
+        return checkedByAcquiringThread;
+    }
+
     final void requestStop(String reason) {
         stopRequest.fire(reason);
     }
@@ -194,6 +235,11 @@ public class Hold implements AutoCloseable {
 
     final void requestRelease(String reason) {
         releaseRequest.fire(reason);
+    }
+
+    private void noteCheck() {
+        observed = true;
+        if (Thread.currentThread() == acquiringThread) checkedByAcquiringThread = true;
     }
 
     private void end() {
@@ -239,7 +285,7 @@ public class Hold implements AutoCloseable {
     private void keepAlive() {
         try {
             synchronized (monitor) {
-                if (isValid()) sidecar.transport.reserve(id);
+                if (isHeld()) sidecar.transport.reserve(id);
             }
             renewUntilEnd();
         } catch (Throwable e) {
@@ -252,13 +298,13 @@ public class Hold implements AutoCloseable {
     /** Renews after each third of the validity, and long-polls for a loss or a release request in between. */
     private void renewUntilEnd() {
         boolean retrying = false;
-        while (isValid()) {
+        while (isHeld()) {
             try {
                 Duration interval = fractionOfValidity(3);
                 if (retrying) Thread.sleep(Durations.min(interval, Sidecar.RETRY_DELAY).toMillis());
                 else update(sidecar.watch(resource, id, interval, interval.plus(fractionOfValidity(6))));
                 Duration timeout = Durations.max(MIN_RENEWAL_TIMEOUT, fractionOfValidity(2));
-                if (isValid()) update(sidecar.renew(resource, id, timeout));
+                if (isHeld()) update(sidecar.renew(resource, id, timeout));
                 retrying = false;
             } catch (LockLostException e) {
                 lose(e);
@@ -281,7 +327,7 @@ public class Hold implements AutoCloseable {
     private void update(Grant renewed) {
         synchronized (monitor) {
             // A response that arrives after the end of the validity must not revive the hold.
-            if (!isValid()) return;
+            if (!isHeld()) return;
             grant = renewed;
             renewalError = null;
             if (renewed.releaseRequest() != null) releaseRequest.fire(renewed.releaseRequest());

@@ -37,6 +37,7 @@ final class HttpTransport implements Transport {
         if (request.operation() == Operation.ACQUIRE && !request.parameters().containsKey("hold")) {
             process.id().ifPresent(id -> builder.header("Leasehold-Process", id));
         }
+        if (request.outcome() != null) builder.header("Leasehold-Outcome", request.outcome().headerValue());
         HttpResponse<String> response = readHeaders(switch (request.operation()) {
             case RENEW -> reserved.renew(builder, request.timeout());
             case RELEASE -> reserved.release(request.id(), builder, request.timeout());

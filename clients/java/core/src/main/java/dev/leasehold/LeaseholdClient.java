@@ -98,7 +98,7 @@ public final class LeaseholdClient {
 
     /** Returns a leader election. */
     public Election election(String name) {
-        return new Election(acquirer, new Resource(Resource.Kind.ELECTION, null, name), defaults);
+        return new Election(acquirer, new Resource(Resource.Kind.ELECTION, null, name), defaults, true);
     }
 
     /**

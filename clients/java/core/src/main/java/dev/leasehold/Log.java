@@ -19,6 +19,10 @@ final class Log {
         log(Level.WARNING, message, cause);
     }
 
+    static void error(String message, Throwable cause) {
+        log(Level.ERROR, message, cause);
+    }
+
     static void debug(String message, Throwable cause) {
         log(Level.DEBUG, message, cause);
     }

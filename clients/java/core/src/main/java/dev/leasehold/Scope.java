@@ -8,16 +8,26 @@ import java.util.concurrent.Future;
 final class Scope {
     /** Work that still runs this long after its interrupt is logged. */
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+    private static final ThreadLocal<Scope> CURRENT = new ThreadLocal<>();
 
     private final Interrupter interrupter = new Interrupter();
     private final Thread thread = Thread.currentThread();
+    private final Scope enclosing = CURRENT.get();
     private final Hold hold;
     private volatile boolean ended;
 
     Scope(Hold hold) {
         this.hold = hold;
-        hold.whenLost().thenRun(() -> interrupt("the hold was lost"));
+        hold.subscribeToLoss().thenRun(() -> interrupt("the hold was lost"));
         hold.whenStopRequested().thenAccept(this::logIfStuck);
+    }
+
+    /** Returns whether the JVM shuts down, or the work around the caller has been told to stop. */
+    static boolean isCallerStopping() {
+        for (Scope scope = CURRENT.get(); scope != null; scope = scope.enclosing) {
+            if (scope.hold.mustStop()) return true;
+        }
+        return Threads.isShuttingDown();
     }
 
     /** Interrupts the work, but never what the thread does after it. */
@@ -30,13 +40,13 @@ final class Scope {
     <T, E extends Exception> T call(Task<T, E> task) throws E, InterruptedException {
         T result;
         try {
-            result = task.call(hold);
+            result = callAsCurrent(task);
         } catch (Throwable error) {
             ended = true;
             boolean stoppedByScope = interrupter.end() && error instanceof InterruptedException;
             try {
                 // Everybody who can read Leases sees the failure of a job, and a message can quote secrets.
-                hold.close(error.getClass().getName());
+                hold.close(isCallerStopping() ? Outcome.INTERRUPTED : Outcome.FAILED, error.getClass().getName());
             } catch (LockLostException lost) {
                 if (stoppedByScope) throw lost;
                 error.addSuppressed(lost);
@@ -53,7 +63,8 @@ final class Scope {
             // Some futures only carry a value. For example, isDone() of an EJB's AsyncResult throws.
             unfinished = false;
         }
-        hold.close();
+        // The work of an unfinished future still runs.
+        hold.close(unfinished ? Outcome.INTERRUPTED : Outcome.DONE, null);
         if (unfinished) {
             throw new IllegalStateException("The task of " + hold + " returned an unfinished future, whose work"
                     + " continues after the release. Call get() on it inside the task, or use acquire() and detach(),"
@@ -62,10 +73,18 @@ final class Scope {
         return result;
     }
 
+    private <T, E extends Exception> T callAsCurrent(Task<T, E> task) throws E, InterruptedException {
+        CURRENT.set(this);
+        try {
+            return task.call(hold);
+        } finally {
+            CURRENT.set(enclosing);
+        }
+    }
+
     private void logIfStuck(String reason) {
         Threads.schedule(STOP_TIMEOUT, () -> Threads.executeWithRetries(Threads.WORKERS, () -> {
-            Exception location = new Exception("the stack of thread " + thread.getName());
-            location.setStackTrace(thread.getStackTrace());
+            Throwable location = Threads.stackOf(thread);
             if (ended) return;
             String message = "The work under " + hold + " still runs " + STOP_TIMEOUT.toSeconds() + " seconds after "
                     + reason + ". It may have caught its interrupt: let it return when shouldStop() is true.";

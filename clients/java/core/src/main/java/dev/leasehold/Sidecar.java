@@ -5,9 +5,12 @@ import dev.leasehold.Transport.Request;
 import dev.leasehold.Transport.Response;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
 /** The operations of the sidecar, with their retries, timeouts and errors. */
@@ -27,6 +30,7 @@ final class Sidecar {
     private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(15);
     /** For the release after a failure, which delays the report of that failure. */
     private static final Duration CLEANUP_TIMEOUT = Duration.ofSeconds(3);
+    private static final Set<Thread> RELEASING = ConcurrentHashMap.newKeySet();
 
     final Transport transport;
     final Clock clock;
@@ -80,7 +84,9 @@ final class Sidecar {
                 }
             }
         } finally {
-            if (mayBeGranted) release(resource, id, "the run was cancelled before it started", Duration.ZERO);
+            // No work has started, but the tick of a job must not count as done.
+            Outcome outcome = resource.kind() == Resource.Kind.JOB ? Outcome.FAILED : Outcome.DONE;
+            if (mayBeGranted) release(resource, id, outcome, "the run was cancelled before it started", Duration.ZERO);
         }
     }
 
@@ -100,11 +106,25 @@ final class Sidecar {
      * @param failure why the run of a job has failed, or null. Locks and elections ignore it.
      * @param retryFor zero for a single, short attempt
      */
-    void release(Resource resource, String id, String failure, Duration retryFor) {
+    void release(Resource resource, String id, Outcome outcome, String failure, Duration retryFor) {
         boolean failed = failure != null && resource.kind() == Resource.Kind.JOB;
-        Map<String, String> outcome = failed ? Map.of("outcome", "failed", "error", failure) : Map.of();
+        Map<String, String> parameters = failed ? Map.of("outcome", "failed", "error", failure) : Map.of();
         Duration timeout = retryFor.isZero() ? CLEANUP_TIMEOUT : RELEASE_TIMEOUT;
-        Request request = new Request(Operation.RELEASE, resource, id, outcome, timeout);
+        Request request = new Request(Operation.RELEASE, resource, id, parameters, timeout, outcome);
+        RELEASING.add(Thread.currentThread());
+        try {
+            sendRelease(request, retryFor);
+        } finally {
+            RELEASING.remove(Thread.currentThread());
+        }
+    }
+
+    /** Returns whether this thread waits for a release, of any client. */
+    static boolean isReleasing(Thread thread) {
+        return RELEASING.contains(thread);
+    }
+
+    private void sendRelease(Request request, Duration retryFor) {
         long start = System.nanoTime();
         boolean interrupted = Thread.interrupted();
         for (int attempt = 1; ; attempt++) {
@@ -117,7 +137,7 @@ final class Sidecar {
             } catch (LeaseholdException | IllegalArgumentException e) {
                 boolean timeLeft = System.nanoTime() - start < retryFor.toNanos();
                 if (e instanceof UnavailableException && timeLeft) continue;
-                String warning = "Cannot release " + resource + ", so it expires: " + e.getMessage();
+                String warning = "Cannot release " + request.resource() + ", so it expires: " + e.getMessage();
                 if (!retryFor.isZero()) Log.warn(warning);
                 break;
             }
@@ -175,6 +195,10 @@ final class Sidecar {
         Response response;
         try {
             response = transport.send(request);
+        } catch (HttpTimeoutException e) {
+            String message = "no response from " + transport + " within " + request.timeout().toMillis()
+                    + " ms: `leasehold sidecar` may be overloaded, or waiting for the API server";
+            throw new UnavailableException(UNREACHABLE, message, e);
         } catch (IOException e) {
             throw unreachable(e);
         }

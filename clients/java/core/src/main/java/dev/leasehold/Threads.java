@@ -47,6 +47,26 @@ final class Threads {
         }
     }
 
+    /** Returns whether the shutdown hooks have started. */
+    static boolean isShuttingDown() {
+        try {
+            // The JDK has no query for this. A running thread is no hook, so nothing is removed.
+            Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
+            return false;
+        } catch (IllegalStateException e) {
+            return true;
+        } catch (SecurityException e) {
+            return false;
+        }
+    }
+
+    /** Returns where a thread is now, in the form that a log prints. */
+    static Throwable stackOf(Thread thread) {
+        Exception location = new Exception("the stack of thread " + thread.getName());
+        location.setStackTrace(thread.getStackTrace());
+        return location;
+    }
+
     private static ThreadFactory daemons(String name) {
         return task -> {
             Thread thread = new Thread(null, task, name, 0, false);

@@ -8,9 +8,18 @@ import java.util.Map;
 interface Transport {
     enum Operation { ACQUIRE, RENEW, WATCH, RELEASE, STATUS, REQUEST_RELEASE }
 
-    /** {@code id} is null for STATUS and REQUEST_RELEASE. */
+    /** {@code id} is null for STATUS and REQUEST_RELEASE. Only RELEASE has an {@code outcome}. */
     record Request(
-            Operation operation, Resource resource, String id, Map<String, String> parameters, Duration timeout) {}
+            Operation operation,
+            Resource resource,
+            String id,
+            Map<String, String> parameters,
+            Duration timeout,
+            Outcome outcome) {
+        Request(Operation operation, Resource resource, String id, Map<String, String> parameters, Duration timeout) {
+            this(operation, resource, id, parameters, timeout, null);
+        }
+    }
 
     /** The body has the types that {@link Json} returns. */
     record Response(int status, Map<String, Object> body) {}

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,12 @@ class FakeTest {
         Job job = fixture.client.job("j", "0 1,23 * * MON-FRI", ZoneOffset.UTC, Fixture.LONG);
         assertThrows(IllegalArgumentException.class, () -> job.withAtLeast(Duration.ofHours(2)).tryRun(run -> {}));
         assertTrue(job.withAtLeast(Duration.ofMinutes(119)).tryRun(run -> {}));
+    }
+
+    @Test
+    void anAbbreviationOfATimeZoneIsRejected() {
+        Job job = fixture.client.job("j", "0 3 * * *", ZoneId.of("CET"), Fixture.LONG);
+        assertThrows(IllegalArgumentException.class, () -> job.tryRun(run -> {}));
     }
 
     @Test

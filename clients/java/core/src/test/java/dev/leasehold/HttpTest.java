@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.leasehold.Transport.Operation;
 import dev.leasehold.Transport.Request;
 import java.io.IOException;
+import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -61,6 +62,16 @@ class HttpTest {
             Request request = new Request(Operation.STATUS, lock, null, Map.of(), Duration.ofMillis(500));
             assertThrows(IOException.class, () -> new HttpTransport(server.url()).send(request));
         }
+    }
+
+    @Test
+    void aTimeoutDoesNotSayThatNoSidecarRuns() {
+        Transport slow = request -> {
+            throw new HttpTimeoutException("request timed out");
+        };
+        DistributedLock lock = new LeaseholdClient(slow, Clock.SYSTEM).lock("x");
+        String message = assertThrows(UnavailableException.class, lock::status).getMessage();
+        assertTrue(message.contains("waiting for the API server"), message);
     }
 
     @Test

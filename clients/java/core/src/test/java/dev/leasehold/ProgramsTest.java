@@ -14,7 +14,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
@@ -50,6 +52,37 @@ class ProgramsTest {
         try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
             assertEquals(List.of("logged the loss"), run(JAVA_HOME, server, "LogHandler"));
         }
+    }
+
+    @Test
+    void aStuckLeaderHaltsTheJvmDespiteAShutdownHookAndALogHandlerThatHang() throws Exception {
+        for (String entry : List.of("start", "lead")) {
+            try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+                assertEquals(List.of("leads"), run(1, JAVA_HOME, server, "StuckLeader", entry));
+                String errors = Files.readString(classes.resolve("StuckLeader.err"));
+                assertTrue(errors.contains("Halting the JVM: the leader of election stuck"), errors);
+            }
+        }
+    }
+
+    @Test
+    void aStuckLeaderHaltsNeitherWithTheOptOutNorUnderTheFake() throws Exception {
+        try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+            assertEquals(List.of("survived"), run(JAVA_HOME, server, "ExemptLeaders"));
+        }
+    }
+
+    @Test
+    void workThatTheShutdownMayHaveCutShortIsReportedAsInterrupted() throws Exception {
+        Map<String, String> outcomes = new ConcurrentHashMap<>();
+        try (StubServer server = new StubServer(exchange -> {
+            String outcome = exchange.getRequestHeaders().getFirst("Leasehold-Outcome");
+            if (outcome != null) outcomes.put(exchange.getRequestURI().getPath().split("/")[2], outcome);
+            StubServer.grant(exchange, 600);
+        })) {
+            run(JAVA_HOME, server, "Shutdown");
+        }
+        assertEquals(Map.of("before", "done", "returns", "done", "throws", "interrupted", "closes", "interrupted"), outcomes);
     }
 
     @Test
@@ -113,6 +146,11 @@ class ProgramsTest {
     }
 
     private static List<String> run(String javaHome, StubServer server, String program) throws Exception {
+        return run(0, javaHome, server, program, "");
+    }
+
+    private static List<String> run(int exitCode, String javaHome, StubServer server, String program, String argument)
+            throws Exception {
         Path output = classes.resolve(program + ".out");
         Path errors = classes.resolve(program + ".err");
         ProcessBuilder builder = new ProcessBuilder(
@@ -123,13 +161,14 @@ class ProgramsTest {
                         "-Djdk.virtualThreadScheduler.maxPoolSize=1",
                         "-cp",
                         classes + File.pathSeparator + "target/classes",
-                        program)
+                        program,
+                        argument)
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile());
         builder.environment().put("LEASEHOLD_URL", server.url());
         Process process = builder.start();
         try {
-            assertTrue(process.waitFor() == 0, Files.readString(errors));
+            assertEquals(exitCode, process.waitFor(), Files.readString(errors));
         } finally {
             process.destroyForcibly();
         }
