@@ -16,7 +16,8 @@
 # command get SIGTERM after one second, and SIGKILL after two. A child escapes if it calls setsid, or
 # if it both leaves the process group and clears its environment.
 #
-# If the command dies of SIGKILL, SIGSEGV or the like, the sidecar keeps the lock for its crash delay.
+# If the command dies of SIGTERM, SIGKILL, SIGSEGV or the like, or a child needs SIGKILL, the sidecar
+# keeps the lock for its crash delay.
 #
 # SIGHUP, SIGINT and SIGTERM to the calling script go to the command. After the release, the script
 # receives the signal too: its own trap runs, or it ends.
@@ -92,7 +93,7 @@ _leasehold_relay() {
 _leasehold_supervise() {
   echo "$BASHPID" >&"$lh_report"
   # The command gets the environment, so these variables have names of their own.
-  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0 lh_lost='' lh_outcome=''
+  lh_wait=30s lh_at_most='' lh_query='' lh_fence=0 lh_runs=0 lh_grace=0 lh_lost='' lh_outcome='' lh_end='' lh_killed=''
   while [[ $# -gt 1 && $1 == --?* ]]; do
     if [[ $1 == --wait ]]; then lh_wait=$2; fi
     if [[ $1 == --atMost ]]; then lh_at_most=$2; fi
@@ -156,14 +157,19 @@ _leasehold_supervise() {
   lh_runs=0
   trap '' HUP INT TERM
   case $( ((code > 128)) && kill -l "$code" 2>/dev/null) in
-    ABRT | BUS | FPE | ILL | KILL | SEGV | SYS | TRAP) lh_outcome='?outcome=crashed' ;;
+    ABRT | BUS | FPE | ILL | KILL | SEGV | SYS | TRAP) lh_killed=1 ;;
+    TERM) lh_end=interrupted ;;
+    *) if ((code)); then lh_end=failed; fi ;;
   esac
+  if [[ -n $lh_killed ]]; then lh_outcome='?outcome=crashed' lh_end=crashed; fi
   {
     kill -0 "$renewal" || was_renewing=0
     kill -USR1 -- "-$renewal" || true
     wait "$renewal" || outcome=$?
   } 2>/dev/null
   if [[ $outcome == 79 ]]; then
+    # The renewal process may have killed a child, whatever the exit code of the command.
+    if [[ -z $lh_killed ]]; then lh_end=interrupted; fi
     echo 'leasehold_run: the lock was lost, so the command was ended' >&2
     exit 79
   fi
@@ -202,6 +208,7 @@ _leasehold_end_children() {
   while _leasehold_is_running "$1"; do
     _leasehold_now
     if ! kill -0 "$2" 2>/dev/null || [[ -n $signal && $lh_now -ge $deadline ]]; then
+      lh_killed=1
       _leasehold_kill KILL "$1"
     elif ((lh_now >= deadline)); then
       signal=TERM deadline=$((lh_now + 100))
@@ -339,8 +346,10 @@ _leasehold_ask() {
   local answer key value sent held_for=0 grace=0 ttl=0
   _leasehold_now
   sent=$lh_now lh_status=503
+  # curl omits a header without a value.
   answer=$(curl -q --silent --show-error --include --noproxy '*' --max-time "$(_leasehold_seconds "$3")" \
-    --request "$1" --header 'Accept: text/plain' "$2" 2>&1) || answer+=' (is the sidecar running?)'
+    --request "$1" --header 'Accept: text/plain' --header "Leasehold-Outcome:$lh_end" \
+    "$2" 2>&1) || answer+=' (is the sidecar running?)'
   while IFS=' ' read -r key value; do
     value=${value%$'\r'}
     case ${key,,} in

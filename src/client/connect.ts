@@ -6,6 +6,7 @@ import { invalid, textOf } from '../util/errors.ts';
 import type { Observer, RenewalObserver } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
+import type { Announcer } from '../kube/lease/announcer.ts';
 import { Principal } from '../kube/principal.ts';
 import { parseCrashDelay } from '../protocol/crash-delay.ts';
 import { logTo, emitProcessWarning } from './log.ts';
@@ -67,6 +68,8 @@ export interface InternalOptions {
    * locks after this process has died.
    */
   readonly isForOthers?: boolean;
+  /** Replaces the announcement to `leasehold run`. */
+  readonly announcerFor?: (cluster: Cluster) => Announcer;
   /** Receives the latency of renewals, for the program's own metrics. */
   readonly onRenewal?: RenewalObserver | undefined;
 }
@@ -81,6 +84,7 @@ export async function connectTo(
     isLibrary = false,
     onRenewal,
     untilTimeStops,
+    announcerFor,
   }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
@@ -145,7 +149,7 @@ export async function connectTo(
         untilAllClosed,
         onShutdown: onShutdownSignal,
         principal: new Principal(claims?.uid),
-        announcer: announcement,
+        announcer: announcerFor?.(cluster) ?? announcement,
         ...(networkOf ? { network: networkOf(cluster) } : {}),
       },
       () => {

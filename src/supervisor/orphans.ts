@@ -7,7 +7,12 @@ import {
   programOf,
   type LiveProcess,
 } from './procfs.ts';
-import { isWatchdog, killCommandOf, sendSignal } from './watchdog/command-processes.ts';
+import {
+  isIdleWatchdog,
+  isWatchdog,
+  killCommandOf,
+  sendSignal,
+} from './watchdog/command-processes.ts';
 
 const POLL_MS = 10;
 /** How long a process may take to die of SIGKILL, and a nested `leasehold exec` to release its lock. */
@@ -80,6 +85,6 @@ export class Orphans {
     const ids = new Set(found.map(({ id }) => id));
     for (const { id, parent } of found)
       if (ids.has(parent) && isWatchdog(id)) this.#holders.add(parent);
-    return found;
+    return found.filter((one) => !isIdleWatchdog(one));
   }
 }

@@ -1,42 +1,17 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { LeaseholdError, textOf } from '../util/errors.ts';
-import { WRITE_TIMEOUT_MS, leaseApi } from '../kube/lease/lease-api.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import type { AnnouncedProcess } from '../client/announcement.ts';
-import type { CasContext } from '../kube/lease/compare-and-swap.ts';
-import { Announcements, isChild, type Announced, type LastTerm } from './announcements.ts';
+import { Announcements, isChild, type Announced } from './announcements.ts';
 import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { Orphans } from './orphans.ts';
-import {
-  crashDelayOfSession,
-  crashDelayOfTerm,
-  giveUpTerm,
-  reclaim,
-  type DeadSession,
-} from './reclaim.ts';
+import { reclaimAll, type ReclaimCounts } from './reclaim-all.ts';
+import { crashDelayOfTerm } from './reclaim.ts';
 
-/**
- * The maximum time to spend on releasing a dead command's locks. Without this limit, a long TTL could delay the
- * container's restart. Waiters get the locks after the TTL anyway.
- */
-const MAX_RECLAIM_MS = 60_000;
-/** The default lease duration of an election. */
-const TERM_MS = 15_000;
 const SHUTDOWN_TIMEOUT_MS = 5_000;
 const WARM_UP_TIMEOUT_MS = 2_000;
 
 const REMEDY =
   "make the application the direct child: start it as 'leasehold run -- node app.js' instead of through npm, or use 'exec node app.js' in a script";
-
-/** What the supervisor has released for a dead process. */
-interface ReclaimCounts {
-  readonly sessions: number;
-  readonly locks: number;
-  readonly passedOn: number;
-  readonly terms: number;
-}
-
-const NOTHING: ReclaimCounts = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
  * The part of `leasehold run` that releases the command's locks if the command dies. The supervisor has no timers while
@@ -112,7 +87,10 @@ export class Supervisor {
       this.#log('the command died with a lock, so the supervisor ended its child processes');
     }
     const startedAt = performance.now();
-    const results = await this.#reclaimWithTimeout(own, shutdown);
+    const results = await reclaimAll(
+      own.map((one) => ({ ...one, open: () => this.#checkedClusterOf(one.process) })),
+      { log: this.#log, shutdown, shutdownTimeoutMs: this.#shutdownTimeoutMs },
+    );
     const took = (performance.now() - startedAt).toFixed(0);
     const done = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     const sum = (count: (one: ReclaimCounts) => number): string =>
@@ -126,76 +104,9 @@ export class Supervisor {
     if (failed) throw failed.reason as Error;
   }
 
-  async #reclaimWithTimeout(
-    own: readonly Announced[],
-    shutdown: AbortSignal,
-  ): Promise<PromiseSettledResult<ReclaimCounts>[]> {
-    const giveUp = new AbortController();
-    const late = Promise.withResolvers<never>();
-    // The timeouts count from the end of the crash delay.
-    const crashDelayMs = longestCrashDelayOf(own);
-    const startedAt = performance.now() + crashDelayMs;
-    const end = (): void => {
-      giveUp.abort();
-      const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
-      late.reject(new Error(`the API server did not respond to all requests within ${seconds} s`));
-    };
-    const timeoutMs = reclaimTimeoutOf(own);
-    const timers = [setTimeout(end, crashDelayMs + timeoutMs)];
-    const onShutdown = (): void => {
-      timers.push(setTimeout(end, this.#shutdownTimeoutMs - (performance.now() - startedAt)));
-    };
-    const logDelay = (): void => {
-      this.#log(
-        `the API server does not answer; trying for up to ${String(timeoutMs / 1_000)} s to release the locks of the command, or until SIGTERM`,
-      );
-    };
-    if (shutdown.aborted) onShutdown();
-    else if (timeoutMs > SHUTDOWN_TIMEOUT_MS)
-      timers.push(setTimeout(logDelay, crashDelayMs + SHUTDOWN_TIMEOUT_MS));
-    shutdown.addEventListener('abort', onShutdown, { once: true });
-    try {
-      const reclaiming = own.flatMap(({ process, sessions, terms }) => [
-        ...sessions.map((session) => this.#reclaimSession(process, session, giveUp.signal)),
-        ...terms.map((term) => this.#giveUpTerm(process, term, giveUp.signal)),
-      ]);
-      return await Promise.race([Promise.allSettled(reclaiming), late.promise]);
-    } finally {
-      for (const timer of timers) clearTimeout(timer);
-      shutdown.removeEventListener('abort', onShutdown);
-    }
-  }
-
-  async #reclaimSession(
-    process: AnnouncedProcess,
-    session: DeadSession,
-    signal: AbortSignal,
-  ): Promise<ReclaimCounts> {
-    const casContext = await this.#casContextAfter(crashDelayOfSession(session), process);
-    // Stop retrying after the TTL: by then the waiters have revoked the session themselves.
-    const retrySignal = AbortSignal.any([signal, AbortSignal.timeout(session.ttl * 1_000)]);
-    return { ...NOTHING, sessions: 1, ...(await reclaim(casContext, session, retrySignal)) };
-  }
-
-  async #giveUpTerm(
-    process: AnnouncedProcess,
-    term: LastTerm,
-    signal: AbortSignal,
-  ): Promise<ReclaimCounts> {
-    const casContext = await this.#casContextAfter(crashDelayOfTerm(term), process);
-    const isGivenUp = await giveUpTerm(casContext, term, signal);
-    return { ...NOTHING, terms: isGivenUp ? 1 : 0 };
-  }
-
-  /** No signal ends this wait: requests of the dead process may still run, also during a shutdown. */
-  async #casContextAfter(crashDelayMs: number, process: AnnouncedProcess): Promise<CasContext> {
-    const waited = crashDelayMs > 0 ? delay(crashDelayMs) : undefined;
-    const [casContext] = await Promise.all([this.#casContextOf(process), waited]);
-    return casContext;
-  }
-
-  async #casContextOf(process: AnnouncedProcess): Promise<CasContext> {
-    const { access, transport, clock } = await this.#clusterOf(process);
+  async #checkedClusterOf(process: AnnouncedProcess): Promise<Cluster> {
+    const cluster = await this.#clusterOf(process);
+    const { access } = cluster;
     // Ignore a trailing slash when comparing the API server URLs, because a `KubeConfig` object strips that slash.
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
@@ -203,8 +114,7 @@ export class Supervisor {
         `the command used the API server ${process.server}, but leasehold run is configured for ${access.server}; give both the same kubeconfig`,
       );
     }
-    const api = leaseApi(transport, process.namespace, WRITE_TIMEOUT_MS, false, { clock });
-    return { api, clock, timeoutMs: MAX_RECLAIM_MS };
+    return { ...cluster, namespace: process.namespace };
   }
 
   /** Loads the kubeconfig and opens the connections in advance, so that releasing locks needs no TLS handshake. */
@@ -253,25 +163,4 @@ function gracePeriodOf(own: readonly Announced[]): number | undefined {
     ...terms.map(crashDelayOfTerm),
   ]);
   return delays.length > 0 ? Math.min(...delays) : undefined;
-}
-
-/** How many ms after the death of the command the supervisor starts its last release. */
-function longestCrashDelayOf(own: readonly Announced[]): number {
-  const delays = own.flatMap(({ sessions, terms }) => [
-    ...sessions.map(crashDelayOfSession),
-    ...terms.map(crashDelayOfTerm),
-  ]);
-  return Math.max(...delays);
-}
-
-/**
- * How many milliseconds to keep trying to release locks: the longest TTL, at most `MAX_RECLAIM_MS`. After the TTL the
- * locks expire anyway.
- */
-function reclaimTimeoutOf(own: readonly Announced[]): number {
-  const times = own.flatMap(({ sessions, terms }) => [
-    ...sessions.map(({ ttl }) => ttl * 1_000),
-    ...terms.map(() => TERM_MS),
-  ]);
-  return Math.min(MAX_RECLAIM_MS, Math.max(...times));
 }

@@ -58,6 +58,7 @@ describe.concurrent('leasehold_run in bash', () => {
 
   it.for([
     { signal: 'KILL', code: 137, words: [], delayMs: 3_000 },
+    { signal: 'TERM', code: 143, words: ['--lockDelay', '1h'], delayMs: 3_000 },
     { signal: 'SEGV', code: 139, words: ['--lockDelay', '1s'], delayMs: 4_000 },
   ])(
     'keeps the lock for $delayMs ms after SIG$signal',
@@ -73,6 +74,24 @@ describe.concurrent('leasehold_run in bash', () => {
       expect((await program.finished).code).toBe(code);
     },
   );
+
+  it.for([
+    ['exit 0', 'none'],
+    ['exit 1', 'failed'],
+    ['kill -INT $$', 'failed'],
+    ['exit 143', 'interrupted'],
+    ['kill -KILL $$', 'crashed'],
+    ['sleep 600 & exit 0', 'none'],
+    ['trap "" TERM; sleep 600 & exit 0', 'crashed'],
+  ] as const)('after `%s`, the outcome of the release is %s', async ([work, outcome]) => {
+    const script = `source '${CLIENT}'; exec 8>&1
+      curl() { if [[ $* == *DELETE* ]]; then command curl --verbose "$@" 2>&8; else command curl "$@"; fi; }
+      leasehold_run "$@"`;
+    const words = ['-euc', script, 'bash', randomUUID(), 'sh', '-c', work];
+    const { output } = await Program.spawn('bash', words, { LEASEHOLD_URL: sidecar.url }).finished;
+    expect(output).toMatch(/^> DELETE /m);
+    expect(/^> Leasehold-Outcome: ?(\w*)/m.exec(output)?.[1] ?? 'none').toBe(outcome);
+  });
 
   it('accepts a --wait of several units, unless they are out of order', async () => {
     const lock = cluster.node.lock('several-units');

@@ -51,6 +51,8 @@ export const BREAKS: readonly Break[] = [
   { step: 'The fakes of Go and Java reject ambiguous schedules.' },
 
   // Commands
+  { step: 'A command that SIGTERM ends keeps its lock for the crash delay.' },
+  { step: 'A nested call for the same lock fails.' },
   { step: 'A fully redirected job ignores SIGHUP.' },
   { step: "A Pod's kubeconfig without a current context needs a choice." },
 

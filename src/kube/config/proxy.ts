@@ -46,11 +46,12 @@ export function parseProxy(text: string, source: string): Proxy | undefined {
 export function proxySettings(
   proxy: Proxy | undefined,
   server: string,
-): Pick<ClusterAccess, 'agent' | 'forwarding'> {
+): Pick<ClusterAccess, 'proxyUrl' | 'agent' | 'forwarding'> {
   if (!proxy) return {};
   const isSecure = server.startsWith('https:');
   const isForwarded = !isSecure && proxy.url.protocol.startsWith('http');
   return {
+    proxyUrl: proxy.url.href,
     agent: proxyAgents(proxy, isSecure, isForwarded),
     ...(isForwarded ? { forwarding: authorizationFor(proxy.url) } : {}),
   };

@@ -152,7 +152,7 @@ export class Election {
   }
 
   /** @internal Like {@link Election.acquire}, for callers that campaign for ever, as {@link Election.run} does. */
-  async acquireDespiteRejections(options: StandOptions): Promise<Leadership> {
+  async acquireDespiteRejections(options: StandOptions): Promise<Term> {
     checkValue(options.value);
     return this.#acquireDespiteRejections(options);
   }

@@ -7,7 +7,13 @@ import {
   ownOrigin,
   watchdogVariables,
 } from './command-processes.ts';
-import { exitCodeOf, hasCrashed, type CommandOutcome } from './command-outcome.ts';
+import {
+  exitCodeOf,
+  interruptionOf,
+  type CommandOutcome,
+  type Interruption,
+} from './command-outcome.ts';
+import type { Holdings } from './holdings.ts';
 import { TerminalJob } from './terminal-job.ts';
 import { WATCHDOG } from '../../cli-runtime/programs.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
@@ -62,12 +68,11 @@ export function checkCanStopCommands(): void {
   );
 }
 
-async function outlastRequests(delayMs: number): Promise<void> {
-  if (delayMs === 0) return;
-  printMessage(
-    `the command was killed: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
-  );
-  await delay(delayMs);
+export interface CommandResult {
+  /** Undefined if the command was terminated because the lock or term was lost, or had to pass on. */
+  readonly code: number | undefined;
+  /** If set, requests of the command may still run. */
+  readonly interruption: Interruption | undefined;
 }
 
 /**
@@ -77,7 +82,6 @@ async function outlastRequests(delayMs: number): Promise<void> {
 export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
   readonly #policy: SignalPolicy;
-  readonly #delayAfterCrashMs: number;
   readonly #origin = ownOrigin();
   readonly #watchdog: ChildProcess;
   readonly #ended = Promise.withResolvers<CommandOutcome>();
@@ -90,13 +94,13 @@ export class CommandGuard implements SignalReceiver {
   #sent: Deadline = { validUntil: 0, killAt: 0 };
   #protection: Protection | undefined;
   #timer: NodeJS.Timeout | undefined;
+  readonly #onExit = (): void => this.#send({ type: 'exiting' });
 
   /**
    * @param margin - milliseconds from losing the lock or leadership until another process can take over
-   * @param delayAfterCrashMs - the crash delay, plus any lock-delay
+   * @param holdings - what the watchdog releases if this process dies
    */
-  constructor(margin: number, policy: SignalPolicy, delayAfterCrashMs: number) {
-    this.#delayAfterCrashMs = delayAfterCrashMs;
+  constructor(margin: number, policy: SignalPolicy, holdings: Holdings | undefined) {
     this.#policy = policy;
     this.#margin = margin;
     const { NODE_OPTIONS: _, ...env } = process.env;
@@ -115,21 +119,25 @@ export class CommandGuard implements SignalReceiver {
     // Use `disconnect` instead of `exit`. Only `disconnect` guarantees that all of the watchdog's messages have
     // arrived.
     this.#watchdog.on('disconnect', () => void this.#onWatchdogExit());
+    process.once('exit', this.#onExit);
+    if (!holdings) return;
+    holdings.onChange = () => {
+      const { snapshot } = holdings;
+      if (snapshot) this.#send({ type: 'holdings', holdings: snapshot });
+    };
   }
 
   /**
    * Runs the command until all its processes have exited. Prints the reason if the command did not exit by itself.
-   * After a crash, also waits for the requests that the command has sent.
    *
    * @param variables - added to the environment
-   * @returns the exit code; undefined if the command was terminated because the lock or term was lost
    */
   async run(
     words: readonly string[],
     variables: Readonly<Record<string, string>>,
     protection: Protection,
     signals: SignalHandling,
-  ): Promise<number | undefined> {
+  ): Promise<CommandResult> {
     const line = this.#commandLine(words, variables);
     this.#protection = protection;
     this.#sent = this.#deadline();
@@ -150,13 +158,14 @@ export class CommandGuard implements SignalReceiver {
       signals.forwardTo(undefined);
     }
     const code = exitCodeOf(outcome, words[0] ?? '', protection.signal);
-    if (hasCrashed(outcome)) await outlastRequests(this.#delayAfterCrashMs);
-    return code;
+    return { code, interruption: interruptionOf(outcome) };
   }
 
-  /** Disconnects from the watchdog. An unused watchdog then exits. */
+  /** Ends the watchdog. Call this after the release. A command that still runs is terminated. */
   dismiss(): void {
-    if (this.#watchdog.connected) this.#watchdog.disconnect();
+    process.off('exit', this.#onExit);
+    if (this.#group === undefined && !this.#starting) this.#watchdog.kill('SIGKILL');
+    else if (this.#watchdog.connected) this.#watchdog.disconnect();
   }
 
   forward(signal: NodeJS.Signals): void {
@@ -320,7 +329,11 @@ export class CommandGuard implements SignalReceiver {
       await Promise.all(groupsMarked(this.#origin.mark).map(end));
       await delay(MIN_POLL_MS);
     }
-    this.#ended.resolve({ type: this.#killAt === undefined ? 'unwatched' : 'terminated' });
+    this.#ended.resolve(
+      this.#killAt === undefined
+        ? { type: 'unwatched' }
+        : { type: 'terminated', exitCode: undefined, wasKilled: true },
+    );
   }
 
   /** The time by which the command must be dead if its termination starts now. */

@@ -9,14 +9,24 @@ export type CommandOutcome =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
 
+/** `killed`: the command had no chance to clean up. `terminated`: SIGTERM has ended it. */
+export type Interruption = 'killed' | 'terminated';
+
 /**
- * Whether the command may have died in the middle of a request. The exit code counts too, because a shell reports the
- * signal of its last program that way.
+ * Returns how the command died, if that may have been in the middle of a request. The exit code counts too, because a
+ * shell reports the signal of its last program that way.
  */
-export function hasCrashed(ending: CommandOutcome): boolean {
-  if (ending.type !== 'ended') return ending.type === 'unwatched';
-  const { code, signal } = ending;
-  return CRASH_EXIT_CODES.has(signal === null ? (code ?? 0) : exitCodeOfSignal(signal));
+export function interruptionOf(ending: CommandOutcome): Interruption | undefined {
+  if (ending.type === 'failed') return undefined;
+  if (ending.type === 'unwatched' || ending.wasKilled) return 'killed';
+  const sigterm = exitCodeOfSignal('SIGTERM');
+  const code = ending.type === 'ended' ? statusOf(ending) : (ending.exitCode ?? sigterm);
+  if (CRASH_EXIT_CODES.has(code)) return 'killed';
+  return code === sigterm ? 'terminated' : undefined;
+}
+
+function statusOf({ code, signal }: Extract<CommandOutcome, { type: 'ended' }>): number {
+  return signal === null ? (code ?? 0) : exitCodeOfSignal(signal);
 }
 
 /** Prints the reason unless the command exited by itself, and prepares our own exit. Returns undefined if the lock or term was lost. */
@@ -36,7 +46,7 @@ export function exitCodeOf(
       }
       if (ending.keyboardSignal) signalGroupAtExit(ending.keyboardSignal);
       if (ending.signal === 'SIGINT') markInterrupted();
-      return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
+      return statusOf(ending);
     case 'terminated':
       printMessage(`${reasonOf(protectedBy)}; the command was ended`);
       return undefined;

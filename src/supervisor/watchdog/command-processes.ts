@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ProcessTree } from '../process-tree.ts';
 import {
+  argumentsOf,
   environmentOf,
   liveProcess,
   liveProcesses,
@@ -12,6 +13,9 @@ import type { CommandOrigin } from './watchdog-messages.ts';
 
 /** Tells a nested watchdog to kill its command at once. A process without a handler ignores this signal. */
 export const KILL_NOW = 'SIGURG';
+
+/** The title of a watchdog whose command has ended. It does no work, so an outer leasehold neither awaits nor kills it. */
+export const IDLE_TITLE = 'leasehold-watchdog-idle';
 
 const POLL_MS = 10;
 /**
@@ -34,7 +38,7 @@ const EXEC_GROUP_VARIABLE = 'LEASEHOLD_WATCHES_FOR';
  * jobs that the command has started.
  *
  * A detached process, which has left the Unix session as with `setsid`, counts only for {@link endWithDetached}. The
- * watchdog of a nested `leasehold exec` always counts, because that watchdog lives as long as the nested command.
+ * watchdog of a nested `leasehold exec` stands for the nested command, and counts until that has ended.
  */
 export class CommandProcesses {
   readonly #group: number;
@@ -43,6 +47,7 @@ export class CommandProcesses {
   /** The process groups of the last search. */
   #knownGroups: readonly number[];
   #includesDetached = false;
+  #wasKilled = false;
 
   /** @param group - the command's process group, which equals the PID of its first process */
   constructor(group: number, origin: CommandOrigin) {
@@ -53,6 +58,17 @@ export class CommandProcesses {
 
   get group(): number {
     return this.#group;
+  }
+
+  /** Whether any process has needed SIGKILL. */
+  get wasKilled(): boolean {
+    return this.#wasKilled;
+  }
+
+  /** Whether no process can have survived {@link endWithDetached}, as the daemon of another user does. */
+  get isProvenGone(): boolean {
+    // Scan twice, as in `running`.
+    return showsAllProcesses() && this.#search().length === 0 && this.#search().length === 0;
   }
 
   get hasGroup(): boolean {
@@ -148,6 +164,7 @@ export class CommandProcesses {
 
   /** Sends SIGKILL, and resolves when all processes have exited. */
   async kill(): Promise<void> {
+    this.#wasKilled = true;
     // Kill the known group before searching for others, because scanning `/proc` is slow on an overloaded machine.
     this.signal('SIGKILL');
     const goneAt = performance.now() + KILLED_GROUP_MS;
@@ -159,6 +176,11 @@ export class CommandProcesses {
       if (!showsAllProcesses() && performance.now() >= goneAt && !this.#isProvenAlive()) return;
       await delay(POLL_MS);
     }
+  }
+
+  killOnly(processes: readonly LiveProcess[]): void {
+    this.#wasKilled ||= processes.length > 0;
+    signalProcesses(processes, 'SIGKILL');
   }
 
   /** Whether a process lives that cannot be a zombie, or a group of another user that has survived our SIGKILL. */
@@ -179,16 +201,22 @@ export class CommandProcesses {
 
   /** Returns the command's live processes. Returns an empty array without `/proc`. */
   list(): LiveProcess[] {
+    const session = this.#origin.exec?.session;
+    return this.#search().filter(
+      (one) =>
+        this.#isInside(one) ||
+        one.session === session ||
+        this.#watchesInside(one) ||
+        (one.session === one.id && numberIn(one.id, EXEC_SESSION_VARIABLE) === session) ||
+        // We cannot end the daemon of another user, and must not wait for it forever.
+        (this.#includesDetached && stateOf(one.id) === 'there'),
+    );
+  }
+
+  /** Like {@link list}, but with all descendants. */
+  #search(): LiveProcess[] {
     const { mark, exec } = this.#origin;
     if (!exec) return [];
-    const isInside = ({ group, session }: LiveProcess): boolean =>
-      group === this.#group || session === this.#group;
-    /** Whether the process is the watchdog of a `leasehold exec` in the command's own group or Unix session. */
-    const watchesInside = ({ id, session }: LiveProcess): boolean =>
-      session === id &&
-      [EXEC_SESSION_VARIABLE, EXEC_GROUP_VARIABLE].some(
-        (name) => numberIn(id, name) === this.#group,
-      );
     // In a terminal, the Unix session also contains the other jobs of the user's shell.
     const candidates = liveProcesses().filter(
       ({ group, startTime }) => group !== exec.group && startTime >= exec.startTime,
@@ -197,15 +225,21 @@ export class CommandProcesses {
     const mayCount = ({ id, session }: LiveProcess): boolean =>
       this.#includesDetached || session === exec.session || session === id;
     const isRoot = (one: LiveProcess): boolean =>
-      isInside(one) || (mayCount(one) && isMarked(one.id, mark)) || watchesInside(one);
-    return this.#tree.search(candidates, isRoot).filter(
-      (one) =>
-        isInside(one) ||
-        one.session === exec.session ||
-        watchesInside(one) ||
-        (one.session === one.id && numberIn(one.id, EXEC_SESSION_VARIABLE) === exec.session) ||
-        // We cannot end the daemon of another user, and must not wait for it forever.
-        (this.#includesDetached && stateOf(one.id) === 'there'),
+      this.#isInside(one) || (mayCount(one) && isMarked(one.id, mark)) || this.#watchesInside(one);
+    return this.#tree.search(candidates, isRoot).filter((one) => !isIdleWatchdog(one));
+  }
+
+  #isInside({ group, session }: LiveProcess): boolean {
+    return group === this.#group || session === this.#group;
+  }
+
+  /** Whether the process is the watchdog of a `leasehold exec` in the command's own group or Unix session. */
+  #watchesInside({ id, session }: LiveProcess): boolean {
+    return (
+      session === id &&
+      [EXEC_SESSION_VARIABLE, EXEC_GROUP_VARIABLE].some(
+        (name) => numberIn(id, name) === this.#group,
+      )
     );
   }
 }
@@ -244,7 +278,11 @@ export function isWatchdog(id: number): boolean {
   return numberIn(id, EXEC_SESSION_VARIABLE) !== undefined;
 }
 
-/** Makes a nested watchdog kill its command, even if it is suspended. The watchdog then exits by itself. */
+export function isIdleWatchdog({ id, session }: LiveProcess): boolean {
+  return session === id && argumentsOf(id)[0] === IDLE_TITLE;
+}
+
+/** Makes a nested watchdog kill its command, even if it is suspended. The watchdog then becomes idle. */
 export function killCommandOf(watchdog: number): void {
   sendSignal(watchdog, KILL_NOW);
   sendSignal(watchdog, 'SIGCONT');

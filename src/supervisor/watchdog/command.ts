@@ -26,6 +26,7 @@ const KILLED: FromWatchdog = {
   code: null,
   signal: 'SIGKILL',
   leftovers: false,
+  wasKilled: true,
   keyboardSignal: undefined,
 };
 
@@ -51,7 +52,8 @@ export class Command {
   #hasSecondSignal = false;
   /** Whether SIGTERM has gone to the main process, and not yet to its group. */
   #owesSigterm = false;
-  #hasExited = false;
+  /** The exit code of the main process, as a shell reports it. */
+  #exitCode: number | undefined;
   #reports: Socket | undefined;
   #keyboardSignal: KeyboardSignal | undefined;
   #ending = false;
@@ -80,6 +82,15 @@ export class Command {
     return this.#processes?.hasTerminal ?? false;
   }
 
+  /** Whether a process may have survived the termination. A command that has ended by itself may leave a daemon. */
+  get mayHaveSurvivors(): boolean {
+    return this.#ending && this.#processes?.isProvenGone === false;
+  }
+
+  get #wasKilled(): boolean {
+    return this.#processes?.wasKilled ?? false;
+  }
+
   signal(signal: NodeJS.Signals): void {
     const processes = this.#processes;
     if (!processes) {
@@ -92,7 +103,11 @@ export class Command {
     this.#forwarded.add(signal);
     if (forwardTo === 'command' && !isJobControl) processes.signalMainProcess(signal);
     else if (signal !== 'SIGTERM') processes.signal(signal);
-    else if (forwardTo === undefined && !this.#hasExited && mayStopChildren(processes.group)) {
+    else if (
+      forwardTo === undefined &&
+      this.#exitCode === undefined &&
+      mayStopChildren(processes.group)
+    ) {
       this.#owesSigterm = true;
       processes.signalMainProcess(signal);
     } else this.#cancelGroup(processes);
@@ -148,7 +163,8 @@ export class Command {
       child.on('exit', (code, signal) => void this.#exited(code, signal));
     } catch (error) {
       // `spawn` throws some errors synchronously, as when there are too many arguments.
-      fail(error as NodeJS.ErrnoException);
+      // Report them after the constructor has returned, like the others.
+      queueMicrotask(() => fail(error as NodeJS.ErrnoException));
     }
   }
 
@@ -203,11 +219,16 @@ export class Command {
     await this.#processes?.endWithDetached(this.#deps.isLate);
     // Wait until the direct child process is reaped, or it would remain as a zombie.
     await this.#reaped;
-    this.#deps.send(this.#endsAsCrash ? KILLED : { type: 'terminated' });
+    const outcome = {
+      type: 'terminated',
+      exitCode: this.#exitCode,
+      wasKilled: this.#wasKilled,
+    } as const;
+    this.#deps.send(this.#endsAsCrash ? KILLED : outcome);
   }
 
   async #exited(code: number | null, signal: NodeJS.Signals | null): Promise<void> {
-    this.#hasExited = true;
+    this.#exitCode = signal === null ? (code ?? 0) : exitCodeOfSignal(signal);
     const isEnding = (): boolean => this.#ending;
     if (isEnding()) return;
     const processes = this.#processes;
@@ -229,7 +250,9 @@ export class Command {
         report: this.#deps.send,
       }));
     const keyboardSignal = this.#keyboardSignal;
-    if (!isEnding()) this.#deps.send({ type: 'ended', code, signal, leftovers, keyboardSignal });
+    const wasKilled = this.#wasKilled;
+    if (!isEnding())
+      this.#deps.send({ type: 'ended', code, signal, leftovers, wasKilled, keyboardSignal });
   }
 }
 

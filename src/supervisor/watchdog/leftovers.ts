@@ -71,7 +71,7 @@ async function awaitCleanup(
   }
   const isOver = deadlineIn(LEFTOVERS_MS);
   while (!isEnding() && !isOver() && cancellation.leftovers().length > 0) await delay(POLL_MS);
-  if (!isEnding() && isOver()) signalProcesses(cancellation.leftovers(), 'SIGKILL');
+  if (!isEnding() && isOver()) processes.killOnly(cancellation.leftovers());
 
   while (isCleaningUp() && !isCleanupLate()) await delay(POLL_MS);
   if (isCleaningUp()) {

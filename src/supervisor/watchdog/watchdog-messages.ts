@@ -1,5 +1,6 @@
 import type { KeyboardSignal } from '../../cli-runtime/exit.ts';
 import type { LiveProcess } from '../procfs.ts';
+import type { HoldingsSnapshot } from './holdings.ts';
 
 /**
  * When the watchdog terminates the command unless the lock is renewed. Times are milliseconds of {@link machineNow}.
@@ -66,6 +67,10 @@ export type ToWatchdog =
       readonly deadline: Deadline;
       readonly helper: Helper | undefined;
     }
+  /** What to release if leasehold dies. */
+  | { readonly type: 'holdings'; readonly holdings: HoldingsSnapshot }
+  /** A second signal makes leasehold exit before its release. */
+  | { readonly type: 'exiting' }
   | { readonly type: 'helper-exited' }
   | { readonly type: 'extend'; readonly deadline: Deadline }
   /** Terminate the command. While the lock is valid, later `extend` messages can still postpone the SIGKILL. */
@@ -80,7 +85,12 @@ export type FromWatchdog =
   | CleanupReport
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   /** The watchdog terminated the command, on request or because a deadline passed. All its processes have exited. */
-  | { readonly type: 'terminated' }
+  | {
+      readonly type: 'terminated';
+      /** As a shell reports it, and 0 if the command has not started. Undefined if it is unknown. */
+      readonly exitCode: number | undefined;
+      readonly wasKilled: boolean;
+    }
   /** The command exited by itself, and all its processes have exited. */
   | {
       readonly type: 'ended';
@@ -88,6 +98,8 @@ export type FromWatchdog =
       readonly signal: NodeJS.Signals | null;
       /** Whether the watchdog had to terminate processes that the command left behind. */
       readonly leftovers: boolean;
+      /** Whether the watchdog had to send SIGKILL to any process. */
+      readonly wasKilled: boolean;
       /** A signal of the terminal that has reached the command, but not the process group of `leasehold exec`. */
       readonly keyboardSignal: KeyboardSignal | undefined;
     };

@@ -1,15 +1,16 @@
+import { closeSync, openSync } from 'node:fs';
 import { systemClock } from '../../kube/system-clock.ts';
-import { KILL_NOW, isNested } from './command-processes.ts';
+import { IDLE_TITLE, KILL_NOW, isNested } from './command-processes.ts';
 import { Command } from './command.ts';
+import type { HoldingsSnapshot } from './holdings.ts';
 import {
   machineNow,
   type Deadline,
   type FromWatchdog,
   type ToWatchdog,
 } from './watchdog-messages.ts';
-import { exit } from '../../cli-runtime/exit.ts';
 import { FORWARDED_SIGNALS } from '../../cli-runtime/signal-receiver.ts';
-import { printMessage } from '../../cli-runtime/stderr.ts';
+import { flushStderr, printMessage } from '../../cli-runtime/stderr.ts';
 
 /**
  * The watchdog process: a child of `leasehold exec`, in its own Unix session. The watchdog terminates the command when
@@ -18,6 +19,8 @@ import { printMessage } from '../../cli-runtime/stderr.ts';
  *
  *     idle --start--> running --the command ends--> leftovers --its group is gone--> ended
  *                     running, leftovers --deadline | end | exec is gone--> ending --> ended
+ *
+ * The watchdog stays until leasehold has released the lock, and kills it. If leasehold dies first, it releases the lock.
  *
  * This file imports as little as possible to save memory, because every command has its own watchdog process.
  */
@@ -29,7 +32,12 @@ import { printMessage } from '../../cli-runtime/stderr.ts';
 const TICK_MS = 250;
 
 const clock = systemClock();
+/** Undefined before the start and after the end. */
 let command: Command | undefined;
+let holdings: HoldingsSnapshot | undefined;
+let mayHaveSurvivors = false;
+let idleSince = clock.now();
+let isLeaseholdAlive = true;
 let deadline: Deadline = { validUntil: 0, killAt: 0 };
 /** Whether `leasehold exec` has requested the command's termination. */
 let isEndRequested = false;
@@ -37,10 +45,18 @@ let isEndRequested = false;
 function receive(message: ToWatchdog): void {
   switch (message.type) {
     case 'start':
+      if (!isLeaseholdAlive) break;
       deadline = toOwnClock(message.deadline);
-      if (clock.now() >= deadline.validUntil) send({ type: 'terminated' });
+      if (clock.now() >= deadline.validUntil)
+        send({ type: 'terminated', exitCode: 0, wasKilled: false });
       else command = new Command(message.line, message.helper, { send, isLate });
       watch();
+      break;
+    case 'holdings':
+      holdings = message.holdings;
+      break;
+    case 'exiting':
+      closeStreams();
       break;
     case 'helper-exited':
       command?.dismissSentinel();
@@ -103,27 +119,60 @@ function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
 }
 
 function send(message: FromWatchdog): void {
-  const last = ['failed', 'ended', 'terminated'].includes(message.type);
-  if (!process.connected) {
-    // Exit by SIGKILL, because `process.exit()` would block until the last IPC message is read. The exit must not
-    // block, because an outer `leasehold exec` may be waiting for this process.
-    if (last) process.kill(process.pid, 'SIGKILL');
-    return;
+  const isLast = ['failed', 'ended', 'terminated'].includes(message.type);
+  if (isLast) {
+    mayHaveSurvivors = command?.mayHaveSurvivors ?? false;
+    command = undefined;
+    idleSince = clock.now();
+    process.title = IDLE_TITLE;
   }
-  process.send?.(message, () => {
-    if (last) exit();
-  });
+  // If the message is lost, the event `disconnect` follows.
+  if (isLeaseholdAlive) process.send?.(message, () => undefined);
+  else if (isLast) void releaseAndExit();
+}
+
+/** Call this when both leasehold and the command are gone. */
+async function releaseAndExit(): Promise<void> {
+  process.title = IDLE_TITLE;
+  try {
+    if (!holdings || holdings.sessions.length + holdings.terms.length === 0) return;
+    if (mayHaveSurvivors)
+      printMessage(
+        'the lock is freed only after its TTL, because a process of the command may still run',
+      );
+    else
+      await (
+        await import('./release-holdings.ts')
+      ).releaseHoldings(holdings, clock.now() - idleSince);
+    await flushStderr();
+  } finally {
+    // `process.exit()` would block until the last IPC message is read.
+    process.kill(process.pid, 'SIGKILL');
+  }
+}
+
+/** Lets a caller that reads the output of leasehold see its end. After a kill, that caller had better wait for the release. */
+function closeStreams(): void {
+  for (const fd of [0, 1, 2]) {
+    closeSync(fd);
+    openSync('/dev/null', 'r+');
+  }
 }
 
 process.on('message', receive);
 process.on(KILL_NOW, () => {
-  if (!command) exit();
+  // The outer leasehold has given up on this process, which must start no command any more.
+  if (!command && process.title !== IDLE_TITLE) process.kill(process.pid, 'SIGKILL');
   isEndRequested = false;
-  command.countAsCrash();
+  command?.countAsCrash();
   terminate(clock.now());
 });
 process.on('disconnect', () => {
-  if (!command) exit();
+  isLeaseholdAlive = false;
+  if (!command) {
+    void releaseAndExit();
+    return;
+  }
   // The user's shell has the terminal again. Until the helper shells are dead, an exit of the command takes it away.
   command.abandonTerminal();
   if (!command.ending)

@@ -139,6 +139,11 @@ export function jobControl(shells: Shells): void {
     await terminal.expectToolReads((await terminal.untilToolStarts()).tool);
   });
 
+  test.concurrent('an exec inside an exec of the same lock fails', async () => {
+    using terminal = await open(`${exec('twice')} ${exec('twice')} tool; echo "code $?"`);
+    await terminal.shows(/held by the enclosing leasehold exec.*code 70/s);
+  });
+
   test.concurrent('a command can prompt for a password on /dev/tty', async () => {
     const prompt = `stty -echo; echo "prompt $$"; read -r word </dev/tty; stty echo; echo "length \${#word}"`;
     using terminal = await open(`${exec('password')} sh -c '${prompt}'`);

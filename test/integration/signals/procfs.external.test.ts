@@ -1,5 +1,5 @@
 /** `/proc` can mislead. The lock must still pass on only after the command has ended. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -42,6 +42,11 @@ const HIDDEN_TOOL = THREADED_TOOL.replace(
   '#include <unistd.h>',
   '$&\n#include <sys/prctl.h>',
 ).replace('first = pthread_self();', '$& prctl(PR_SET_DUMPABLE, 0);');
+
+const OTHER_USER = {
+  description: 'the permission to start a process as another user',
+  isMet: spawnSync('setpriv', ['--reuid', '65534', 'true']).status === 0,
+};
 
 const PROGRAMS = [installed('cc', 'gcc'), installed('bash'), installed('curl'), TERMINAL];
 
@@ -112,6 +117,35 @@ needs(...PROGRAMS, NAMESPACES).describe('the processes of a command', () => {
     const init = ['unshare', '-rpf', 'sh', '-c', '"$@"; sleep 1000', 'init'];
     await expectToolDiesFirst(start([...init, ...holder(entry, lock, leaving(lock))], lock), lock);
   });
+
+  async function expectLockOutlastsExec(
+    lock: string,
+    wrapper: readonly string[],
+    child: string,
+  ): Promise<void> {
+    const script = `${child} sh -c 'echo working; exec sleep 1000' & wait`;
+    const killing = ['sh', '-c', '"$@" & read -r _; kill -KILL $!; sleep 1000', 'runner'];
+    const program = start([...wrapper, ...killing, ...holder('exec', lock, script)], lock);
+    await program.printed(/working/);
+    program.write('kill\n');
+    await program.printedToStderr(
+      /freed only after its TTL, because a process of the command may still run/,
+    );
+    expect((await fixture().mustLease(lock)).spec?.holderIdentity).toBeTruthy();
+  }
+
+  test('the watchdog of a killed exec keeps the lock if it cannot see all processes', async () => {
+    await expectLockOutlastsExec('unseen', ['unshare', '-rpf'], 'setsid');
+  });
+
+  needs(OTHER_USER).test(
+    'the watchdog of a killed exec keeps the lock for a daemon of another user',
+    async () => {
+      // Without this capability, root cannot signal the processes of other users either.
+      const wrapper = ['setpriv', '--bounding-set', '-kill', '--inh-caps', '-kill'];
+      await expectLockOutlastsExec('other-user', wrapper, 'setsid setpriv --reuid 65534');
+    },
+  );
 
   test('exec ends a process that hidepid hides', async () => {
     // Without capabilities, and outside the group that may see all processes, root is like any user.

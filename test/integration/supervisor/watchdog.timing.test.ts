@@ -150,7 +150,7 @@ test('given nested exec calls and a killed inner exec, the outer lock stays held
 
 test('--try eventually gets the lock of a killed holder, even if the lock has no waiters', async () => {
   const { program, ids } = await startStubborn('abandoned', SHORT_TTL_MS);
-  program.child.kill('SIGKILL');
+  await program.killAll();
   await eventually('the end of the command', allGone(ids));
   const first = await fixture().run('exec', 'abandoned', '--try', '--', 'echo', 'mine');
   expect([0, 75]).toContain(first.code);

@@ -32,7 +32,11 @@ export function testForwarding(start: (...command: readonly string[]) => Program
     async (signal, code) => {
       const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
       await program.printed(/up/);
-      expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
+      const ended = await program.end(signal);
+      expect(ended).toMatchObject({ code, signal: null });
+      expect(ended.errors.replace(/^leasehold: the command was terminated: waiting .*\n/, '')).toBe(
+        '',
+      );
     },
   );
 

@@ -2,8 +2,8 @@ import { Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../../util/errors.ts';
-import { crashDelayFor } from '../../../protocol/crash-delay.ts';
-import type { Leadership, Leasehold } from '../../../index.ts';
+import type { Leasehold } from '../../../index.ts';
+import type { Term } from '../../../primitives/election/term.ts';
 import {
   addConnectionOptions,
   open,
@@ -11,6 +11,8 @@ import {
 } from '../../../cli-runtime/connection-options.ts';
 import { exitCodeOfSignal, exitCodesHelp } from '../../../cli-runtime/exit-codes.ts';
 import { CommandGuard, checkCanStopCommands } from '../../../supervisor/watchdog/command-guard.ts';
+import { Holdings } from '../../../supervisor/watchdog/holdings.ts';
+import { checkNotNested, enclosingVariables } from '../../../supervisor/enclosing.ts';
 import type { ElectionTimes, LeaderServer } from '../../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../../cli-runtime/stderr.ts';
@@ -66,8 +68,8 @@ When the term is lost
   'leasehold exec --help'.
 
 When the command crashes
-  by SIGKILL, SIGABRT, SIGSEGV or the like, leasehold resigns after
-  --crash-delay, because the command's last requests may still run.
+  by SIGKILL, SIGABRT, SIGSEGV or the like, or dies of SIGTERM, the next leader
+  waits for --crash-delay, because the command's last requests may still run.
 
 With --http
   programs in any language can query the leader, and the command is optional:
@@ -91,6 +93,7 @@ Examples
 
 const EXIT_CODES = exitCodesHelp([
   ['0', 'without a command: leasehold was stopped by a signal'],
+  ['70', 'an enclosing leasehold elect leads, or an unexpected error'],
   ['71', 'the address of --http cannot be used'],
 ]);
 
@@ -156,7 +159,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
         }
       : electionTimes({ ttl: ttlSeconds(ttl, '--ttl') * 1_000 });
   const marginMs = times.leaseDuration - times.renewDeadline;
-  const crashDelayMs = crashDelayFor(times.leaseDuration, chosenCrashDelay(flags));
+  chosenCrashDelay(flags);
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
   if (policy.ignoresHangup) signals.ignoreHangup();
@@ -168,7 +171,8 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
     }
     const scope = `election ${name} of namespace ${flags.namespace ?? '(not given)'}`;
     const server = http === undefined ? undefined : await startServer(http, times, scope);
-    const leasehold = await rejectOnAbort(openForElection(flags), signals.waiting);
+    const holdings = new Holdings();
+    const leasehold = await rejectOnAbort(openForElection(flags, holdings), signals.waiting);
     try {
       const election = leasehold.election(name, {
         ...(ttl === undefined ? { leaseDuration, renewDeadline, retryPeriod } : { ttl }),
@@ -182,10 +186,12 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
         await election.run(server.lead, options);
         return 0;
       }
+      await rejectOnAbort(checkNotNested({ command: 'elect', name }, holdings), signals.waiting);
       for (;;) {
-        const acquire = (): Promise<Leadership> => election.acquireDespiteRejections(options);
-        const guard = new CommandGuard(marginMs, policy, crashDelayMs);
-        const code = await runTerm(acquire, command, guard, signals, server);
+        const acquire = (): Promise<Term> => election.acquireDespiteRejections(options);
+        // Other programs may rely on a 200 of the server for longer than the crash delay.
+        const guard = new CommandGuard(marginMs, policy, server ? undefined : holdings);
+        const code = await runTerm(acquire, command, { guard, signals, holdings, server });
         if (code !== undefined) return code;
         if (signals.isTerminating) return exitCodeOfSignal('SIGTERM');
       }
@@ -231,9 +237,9 @@ function numberOf(text: string): number {
  * Connects to the API server. A failed permission check is ignored: it tests the verbs for locks, and elections need
  * fewer verbs.
  */
-async function openForElection(flags: ElectFlags): Promise<Leasehold> {
+async function openForElection(flags: ElectFlags, { announcerFor }: Holdings): Promise<Leasehold> {
   const { crashDelay } = flags;
-  const purpose = { isForOthers: flags.http !== undefined };
+  const purpose = { isForOthers: flags.http !== undefined, announcerFor };
   try {
     if (flags.http === undefined) return await open(flags, { crashDelay }, purpose);
     const { connectSidecar } = await import('../../../sidecar/startup.ts');
@@ -244,26 +250,37 @@ async function openForElection(flags: ElectFlags): Promise<Leasehold> {
   }
 }
 
+interface TermContext {
+  readonly guard: CommandGuard;
+  readonly signals: SignalHandling;
+  readonly holdings: Holdings;
+  readonly server: LeaderServer | undefined;
+}
+
 /** Waits for leadership and runs the command for one term. Returns the exit code, or undefined if the term was lost. */
 async function runTerm(
-  acquire: () => Promise<Leadership>,
+  acquire: () => Promise<Term>,
   command: readonly string[],
-  guard: CommandGuard,
-  signals: SignalHandling,
-  server: LeaderServer | undefined,
+  { guard, signals, holdings, server }: TermContext,
 ): Promise<number | undefined> {
-  let term: Leadership | undefined;
+  let term: Term | undefined;
   try {
     term = await acquire();
     const variables = {
       LEASEHOLD_ELECTION: term.name,
       LEASEHOLD_IDENTITY: term.identity,
       LEASEHOLD_FENCE: String(term.fence),
+      ...enclosingVariables({ command: 'elect', name: term.name }, holdings),
     };
-    return await guard.run(command, variables, term, signals);
+    const { code, interruption } = await guard.run(command, variables, term, signals);
+    if (interruption) term.onInterrupted();
+    return code;
   } finally {
-    guard.dismiss();
-    if (term) await server?.drain(term);
-    await term?.resign();
+    try {
+      if (term) await server?.drain(term);
+      await term?.resign();
+    } finally {
+      guard.dismiss();
+    }
   }
 }

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../../util/duration.ts';
@@ -16,6 +17,8 @@ import {
 import { exit } from '../../../cli-runtime/exit.ts';
 import { EXIT, exitCodesHelp } from '../../../cli-runtime/exit-codes.ts';
 import { CommandGuard, checkCanStopCommands } from '../../../supervisor/watchdog/command-guard.ts';
+import { Holdings } from '../../../supervisor/watchdog/holdings.ts';
+import { checkNotNested, enclosingVariables } from '../../../supervisor/enclosing.ts';
 import { exitCodeOfError, reasonOf } from '../../../cli-runtime/exit-code-of.ts';
 import { permitsFailure } from '../../../cli-runtime/permits-mismatch.ts';
 import { SignalHandling } from '../../../cli-runtime/signal-receiver.ts';
@@ -88,8 +91,14 @@ When the command ends
   continues without the lock.
 
 When the command crashes
-  by SIGKILL, SIGABRT, SIGSEGV or the like, leasehold keeps the lock for
-  --crash-delay and --lock-delay, because its last requests may still run.
+  by SIGKILL, SIGABRT, SIGSEGV or the like, or leasehold has to kill one of its
+  processes, leasehold keeps the lock for --crash-delay and --lock-delay,
+  because its last requests may still run. After death by SIGTERM, or the exit
+  code 143, only --crash-delay applies.
+
+When leasehold is killed
+  the watchdog ends the command. On Linux, it then frees the lock as after a
+  crash.
 
 In a terminal
   the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
@@ -109,6 +118,7 @@ Examples
 
 const EXIT_CODES = exitCodesHelp([
   PERMITS_EXIT_CODE,
+  ['70', 'an enclosing leasehold exec holds the lock, or an unexpected error'],
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
   ['79', 'the lock was lost, so the command was ended'],
@@ -167,7 +177,8 @@ async function execute(
   checkCanStopCommands();
   checkVisibleName(name);
   const ttlMs = ttlSeconds(flags.ttl, '--ttl') * 1_000;
-  if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
+  const timeoutMs =
+    flags.timeout === undefined ? Infinity : milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
   const lockDelayMs = (lockDelaySeconds(flags.lockDelay, '--lock-delay') ?? 0) * 1_000;
   const crashDelayMs = crashDelayFor(ttlMs, chosenCrashDelay(flags));
@@ -175,20 +186,34 @@ async function execute(
   const policy = signalPolicyOf(flags);
   const signals = new SignalHandling();
   if (policy.ignoresHangup) signals.ignoreHangup();
-  const guard = new CommandGuard(ttlMs * MARGIN, policy, crashDelayMs + lockDelayMs);
+  const holdings = new Holdings();
+  const guard = new CommandGuard(ttlMs * MARGIN, policy, holdings);
   try {
     const options = { ttl: flags.ttl, crashDelay: flags.crashDelay, ...messages.connectOptions };
-    const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
+    const opening = open(flags, options, { announcerFor: holdings.announcerFor });
+    const leasehold = await rejectOnAbort(opening, signals.waiting);
     signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
     try {
       if (name.includes('.server.')) {
         const { rejectInternalLockIn } = await import('../../../admin/locks/reject-partition.ts');
         await rejectInternalLockIn(flags, name);
       }
+      if (!flags.try && timeoutMs > 0)
+        await rejectOnAbort(
+          checkNotNested({ command: 'exec', name }, holdings, flags.permits),
+          signals.waiting,
+        );
       const metadata = withProgram(command, flags.metadata);
       const acquiring = acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
       const held = await messages.during(leasehold, acquiring);
-      if (held) return await runHolding(held, command, guard, signals);
+      if (held)
+        return await runHolding(held, command, {
+          guard,
+          signals,
+          holdings,
+          crashDelayMs,
+          lockDelayMs,
+        });
       messages.printTaken(leasehold);
       return EXIT.taken;
     } catch (error) {
@@ -238,18 +263,37 @@ function acquire(
   return lock.acquire({ ...options, ...(timeout === undefined ? {} : { timeout }) });
 }
 
+interface RunContext {
+  readonly guard: CommandGuard;
+  readonly signals: SignalHandling;
+  readonly holdings: Holdings;
+  readonly crashDelayMs: number;
+  readonly lockDelayMs: number;
+}
+
 async function runHolding(
   held: Held,
   command: readonly string[],
-  guard: CommandGuard,
-  signals: SignalHandling,
+  { guard, signals, holdings, crashDelayMs, lockDelayMs }: RunContext,
 ): Promise<number> {
-  const variables = { LEASEHOLD_LOCK: held.name, LEASEHOLD_FENCE: String(held.fence) };
+  const variables = {
+    LEASEHOLD_LOCK: held.name,
+    LEASEHOLD_FENCE: String(held.fence),
+    ...enclosingVariables({ command: 'exec', name: held.name }, holdings),
+  };
   held.releaseRequested.addEventListener('abort', () => {
     printMessage(`${reasonOf(held.releaseRequested)}; the command keeps running`);
   });
-  const code = await guard.run(command, variables, held, signals);
+  const { code, interruption } = await guard.run(command, variables, held, signals);
+  const delayMs = crashDelayMs + (interruption === 'killed' ? lockDelayMs : 0);
+  if (interruption && held.valid && delayMs > 0) {
+    printMessage(
+      `the command was ${interruption}: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
+    );
+    await delay(delayMs);
+  }
   if (code === undefined) {
+    guard.dismiss();
     // Exit soon even if `close()` hangs on an unresponsive API server. The session expires anyway once this process has
     // exited.
     setTimeout(() => exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();

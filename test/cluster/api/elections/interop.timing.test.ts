@@ -28,7 +28,7 @@ describe('an election shared with client-go', () => {
     const ours = fixture().start('elect', name, ...times, '--', 'sh', '-c', 'echo leads; cat');
     await ours.printed(/leads/);
     const go = await goCandidate(fixture(), name, SHORT);
-    await ours.end('SIGKILL');
+    await ours.killAll();
     const lastRenewal = Date.parse((await fixture().lease(name))?.spec?.renewTime ?? '');
     const theirs = await go.waitFor('started-leading');
     expect(theirs.unixMilliseconds - lastRenewal).toBeGreaterThanOrEqual(SHORT.leaseDuration - 50);
