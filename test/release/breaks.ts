@@ -22,8 +22,30 @@ export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.12.0.' },
 
   // The crash delay and the exit
-  { step: 'An interrupted term or run ends at once, and its successor waits.' },
-  { step: 'Nested locks get the crash delay too.' },
+  {
+    step: 'An interrupted term or run ends at once, and its successor waits.',
+    compare: [
+      { programs: /rejects on its signal/, facts: /(\(ms\)|emits (close-waits|expired)) falls$/ },
+      {
+        programs: /^generated callers .* of (election|job|shards)\.run.*with close/,
+        facts: ALL_BUT_VIOLATIONS,
+      },
+    ],
+  },
+  {
+    step: 'Nested locks get the crash delay too.',
+    compare: [
+      {
+        programs: /^@Locked in an expiring @Locked rejects on its signal/,
+        facts: /emits released, first at \(ms\) rises$/,
+      },
+      // Each lock of the call counts its own delay.
+      {
+        programs: /^generated callers .* of lockAll\.run.*with (atMost|close)/,
+        facts: /( emits (expired|granted)| sends (PUT|DELETE) \w+) (rises|falls)$/,
+      },
+    ],
+  },
   { step: 'A new campaign resigns the term that a returned callback has kept.' },
   { step: 'Stuck work in a worker thread ends it by an uncaught error.' },
 
