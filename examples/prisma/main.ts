@@ -9,10 +9,10 @@ if (!(await isMigrated())) {
   const leasehold = await connect({ ttl: '5m', releaseOnSignals: true });
   console.log('waits for its turn');
   try {
-    await leasehold.lock('prisma-migrate').run(async ({ signal }) => {
+    await leasehold.lock('prisma-migrate').run(async (held) => {
       if (await isMigrated()) return;
       console.log('runs prisma migrate deploy');
-      await migrate(signal);
+      await migrate(held);
       console.log('has migrated the database');
     });
   } finally {

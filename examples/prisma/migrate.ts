@@ -2,30 +2,32 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
+import type { Held } from 'leasehold';
 import { Client, DatabaseError } from 'pg';
 
 const CONFIG = fileURLToPath(new URL('prisma.config.ts', import.meta.url));
 const NO_SUCH_TABLE = '42P01';
+const CHECK_EVERY_MS = 100;
 
 /**
- * Runs Prisma, and kills it when the signal aborts. Always waits for Prisma to exit, so that the caller does not
- * release the lock too early.
+ * Runs Prisma, and kills it only if the lock is lost. A shutdown keeps the lock until this function has returned, and
+ * an interrupted migration needs a repair by hand.
  *
- * @throws the signal's reason if the migration was interrupted, as by the loss of the lock
+ * @throws the reason of the lock's signal if the migration was not started, or was interrupted
  */
-export async function migrate(signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
+export async function migrate(held: Held): Promise<void> {
+  held.signal.throwIfAborted();
   const args = ['migrate', 'deploy', '--config', CONFIG];
 
   const prisma = spawn('node_modules/.bin/prisma', args, {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  const kill = (): void => void prisma.kill();
-  signal.addEventListener('abort', kill);
-  const closed = once(prisma, 'close').finally(() => signal.removeEventListener('abort', kill));
+  // The signal aborts only once, so it cannot report a loss that follows a shutdown.
+  const check = setInterval(() => held.valid || prisma.kill(), CHECK_EVERY_MS);
+  const closed = once(prisma, 'close').finally(() => clearInterval(check));
   const [code] = (await closed) as [number | null];
-  // Check the signal first: Prisma's exit code does not say that the lock was lost.
-  signal.throwIfAborted();
+  // Check the lock first: Prisma's exit code does not say that it was lost.
+  if (!held.valid) held.signal.throwIfAborted();
   if (code !== 0) throw new Error('prisma migrate deploy has failed');
 }
 

@@ -11,7 +11,14 @@ import { promisify } from 'node:util';
 import { cacheRoot } from '../cluster/binaries.ts';
 
 export type PackageSet =
-  'jsdom' | 'nest-11' | 'nest-12' | 'node-elector' | 'old-client-node' | 'pm2' | 'prisma';
+  | 'jsdom'
+  | 'nest-11'
+  | 'nest-12'
+  | 'node-elector'
+  | 'old-client-node'
+  | 'pm2'
+  | 'prisma'
+  | 'redlock-users';
 
 /** Makes the directory an npm project that depends on the locked versions of a set. */
 export function copyManifests(set: PackageSet, directory: string): void {

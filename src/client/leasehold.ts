@@ -10,6 +10,8 @@ import type { Lock } from '../primitives/hold/lock.ts';
 import type { LockOptions, SemaphoreOptions } from '../primitives/hold/options.ts';
 import { ReadWriteLock } from '../primitives/hold/read-write-lock.ts';
 import type { Semaphore } from '../primitives/hold/semaphore.ts';
+import { serverNow } from '../primitives/lock/expiry-publisher.ts';
+import type { OverdueHolders } from '../primitives/lock/overdue-holders.ts';
 import type { WaitCause } from '../primitives/lock/wait-cause.ts';
 import type { ScheduledJob } from '../primitives/schedule/job.ts';
 import type { JobOptions } from '../primitives/schedule/options.ts';
@@ -19,7 +21,7 @@ import type { Counter } from '../primitives/state/counter.ts';
 import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
 import { isPermits } from '../protocol/permits.ts';
-import { numberText, checkMethods } from '../util/arguments.ts';
+import { numberText, checkArguments, checkMethods } from '../util/arguments.ts';
 import { checkNameEnds } from '../util/invisible-characters.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Deps } from '../util/deps.ts';
@@ -58,6 +60,8 @@ export class Leasehold implements AsyncDisposable {
   readonly ttlMs: number;
   /** @internal The option `crashDelay`. Undefined for the default. */
   readonly crashDelayMs: number | undefined;
+  /** @internal */
+  readonly overdueHolders: OverdueHolders;
   readonly #core: ClientCore;
   readonly #proxy: ShutdownProxy;
   readonly #untilAllClosed: (closing: Promise<void>) => Promise<unknown>;
@@ -82,6 +86,7 @@ export class Leasehold implements AsyncDisposable {
     this.identity = settings.identity.name;
     this.clock = deps.clock;
     this.breaker = this.#core.breaker;
+    this.overdueHolders = this.#core.locks.overdueHolders;
     this.ttlMs = this.#core.ttlMs;
     this.crashDelayMs = settings.crashDelayMs;
   }
@@ -111,6 +116,18 @@ export class Leasehold implements AsyncDisposable {
     const all = [...names];
     for (const name of all) checkNameEnds(name);
     return this.#proxy.wrap(this.#core.locks.lockAll(all, lockDelaySeconds(options.lockDelay)));
+  }
+
+  /** @internal Like {@link lockAll}, for locks whose entries state their end. `lockDelay` is in seconds. */
+  expiringLocks(names: readonly string[], lockDelay?: number): LockAll {
+    checkArguments('lockAll()', CLIENT_METHODS.lockAll, [names]);
+    for (const name of names) checkNameEnds(name);
+    return this.#proxy.wrap(this.#core.locks.lockAll(names, lockDelay, true));
+  }
+
+  /** @internal Estimates the time by the API server's clock, in milliseconds since the epoch. */
+  serverNow(): number {
+    return serverNow(this.#core.context);
   }
 
   /**

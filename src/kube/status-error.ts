@@ -16,6 +16,12 @@ const UNKNOWN_DENIAL =
   'the response names no missing RBAC permission: check admission control, proxies, and the roles in docs/operations/permissions.md';
 
 const passing = new WeakSet<object>();
+const temporary = new WeakSet<object>();
+
+/** Whether the error is one that a waiting call retries: an outage, throttling, or an API server that is starting. */
+export function isTemporaryError(error: unknown): boolean {
+  return isLeaseholdError(error) && (error.code === 'API_UNREACHABLE' || temporary.has(error));
+}
 
 /**
  * Whether the error is a rejection that can end without a change to this process: by a webhook, a policy or a quota, or
@@ -46,6 +52,7 @@ export function errorOf(
   if (outcome.kind === 'refused') {
     const error = rejectionError(outcome, action, permission);
     if (outcome.mayPass || rejectionCause(outcome).kind === 'admission') passing.add(error);
+    if (outcome.mayPass || isTemporary(outcome)) temporary.add(error);
     return error;
   }
   const message = `cannot ${action}: ${explainUnknown(outcome)}`;

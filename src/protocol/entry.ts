@@ -1,3 +1,4 @@
+import { parseExpiry } from './expiry.ts';
 import type { Mode } from './mode.ts';
 import { formatPairs, parsePairs } from '../util/pairs.ts';
 
@@ -21,6 +22,8 @@ export interface Entry {
   readonly of: number | undefined;
   /** How many seconds the entry stays after the death of its owner; see `lock-delay.ts`. */
   readonly lockDelay: number;
+  /** When the duration of the hold ends, if the entry states that; see `expiry.ts`. */
+  readonly endsAt?: number;
   /**
    * For a waiter: the Lease's resourceVersion when the waiter first read the Lease. The queue is sorted by this value.
    */
@@ -132,6 +135,8 @@ function readEntry(id: string, text: string): Entry | undefined {
     session !== '' && sessionUid !== '' && ttl !== undefined && mode !== '' && permits;
   if (version <= FORMAT_VERSION && !readable) return undefined;
   if (seen === null || fence === null) return undefined;
+  const expiry = fields.get('expiring') === '1' ? parseExpiry(fields.get('data')) : undefined;
+  const delay = Math.max(positiveInteger(fields.get('delay')) ?? 0, expiry?.lockDelay ?? 0);
   return {
     id,
     version,
@@ -140,7 +145,8 @@ function readEntry(id: string, text: string): Entry | undefined {
     ttl: ttl ?? MAX_TTL,
     mode,
     ...(permits ?? { weight: 1, of: undefined }),
-    lockDelay: Math.min(MAX_LOCK_DELAY, positiveInteger(fields.get('delay')) ?? 0),
+    lockDelay: Math.min(MAX_LOCK_DELAY, delay),
+    ...(expiry && { endsAt: expiry.endsAt }),
     seen,
     fence,
     since: Number.isNaN(since) ? undefined : since,

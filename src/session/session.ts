@@ -78,6 +78,8 @@ export class Attempt {
    * apply that request at any time.
    */
   doubtful = false;
+  /** The longest lock-delay that an extension of the hold may have stored, in seconds. */
+  extendedLockDelay = 0;
   /** Whether work relies on the attempt. That is not so while it only requests a lock. */
   isReliedOn = (): boolean => true;
   /** Called when another process asks whether this attempt still holds the lock. */

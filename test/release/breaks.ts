@@ -52,6 +52,8 @@ export const BREAKS: readonly Break[] = [
   // Shutdown
 
   // The redlock adapter
+  { step: 'Release locks of redlock before `quit()`.' },
+  { step: 'Expect calls of redlock to wait, and to name their cause.' },
 
   // Jobs
   { step: '`trigger({ tick })` refuses a tick that has succeeded.' },

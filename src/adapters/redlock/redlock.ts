@@ -1,16 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import type { Leasehold } from '../../client/leasehold.ts';
-import { isError, isLeaseholdError } from '../../util/errors.ts';
+import { asError, isLeaseholdError } from '../../util/errors.ts';
 import { checkClockOnRead } from '../../callbacks/clock-check.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import { outsideOfHolds } from '../../primitives/hold/run-inside.ts';
-import { MAX_LOCK_DELAY } from '../../protocol/entry.ts';
-import { MARGIN } from '../../protocol/validity.ts';
+import { acquireUnlessHeld } from './acquire.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
-import { HeldResources, resourcesByLock, Lock } from './lock.ts';
+import { HeldResources } from './held-resources.ts';
+import { resourcesByLock, Lock } from './lock.ts';
+import { endOfLock, endOfRoutine, keepExtending, type StatedEnd } from './stated-end.ts';
 import { maxWaitMs, mergeSettings, type Settings } from './settings.ts';
 
 export interface ExecutionResult {
@@ -25,15 +26,14 @@ export type RedlockAbortSignal = AbortSignal & { error?: Error };
 export interface RedlockUsingContext {
   lock: Lock;
   /**
-   * How often the lock was extended. Always 0: the adapter holds the lock until the routine ends, so no extension is
-   * needed.
+   * How often the lock was extended. Always 0: the adapter holds the lock until the routine ends.
    */
   extensions: number;
 }
 
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
 
-/** The same message as in redlock, because programs may match on it. */
+/** The same message as in redlock, by which programs recognize that another process holds the lock. */
 const QUORUM_ERROR_MESSAGE =
   'The operation was unable to achieve a quorum during its retry window.';
 
@@ -72,7 +72,7 @@ export class Redlock extends EventEmitter {
     this.settings = mergeSettings(settings);
   }
 
-  /** Closes the client, see {@link Leasehold.close}. */
+  /** Closes the client, see {@link Leasehold.close}. As in Redis, a lock of `acquire` stays until its duration ends. */
   async quit(): Promise<void> {
     await this.#client.close();
   }
@@ -81,23 +81,23 @@ export class Redlock extends EventEmitter {
    * Locks all of the resources. The lock is released after `duration` milliseconds, unless it is extended. Nobody else
    * gets it earlier, even if this process is cut off from the API server.
    *
-   * @throws ExecutionError if the retry time from {@link Settings} runs out; LeaseholdError `INVALID_ARGUMENT` if
+   * @throws ExecutionError if a holder outlasts the retries of {@link Settings}, or an outage lasts a minute longer; LeaseholdError `INVALID_ARGUMENT` if
    *   `resources` is empty
    */
   async acquire(resources: string[], duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
-    const lockDelay = lockDelayFor(duration, this.#client.ttlMs);
-    const locks = this.#client.lockAll(resources, { lockDelay });
+    const end = endOfLock(duration);
+    const locks = this.#client.expiringLocks(resources, end.lockDelay);
     let held: HeldAll;
     try {
-      held = await this.#acquireAll(locks, settings);
+      held = await this.#acquireAll(locks, end, settings);
     } catch (error) {
-      throw this.#emitFailure(this.#failure(resources, error));
+      throw this.#emitFailure(this.#notAcquired(error));
     }
     const holding = new HeldResources(held, this.#client.clock, duration, (reason) => {
       this.emit('error', reason);
     });
-    holding.keepOnSignals(this.#client, locks);
+    holding.keepOnClose(this.#client, locks);
     return this.#createLock(holding, { resources, duration, settings });
   }
 
@@ -109,33 +109,35 @@ export class Redlock extends EventEmitter {
   async release(lock: Lock, _settings?: Settings): Promise<ExecutionResult> {
     const start = Date.now();
     lock.expiration = 0;
-    if (!(await resourcesByLock.get(lock)?.release()))
-      throw this.#emitFailure(this.#failure(lock.resources));
+    if (!(await resourcesByLock.get(lock)?.release())) {
+      const message = 'Cannot release a lock that has expired or was lost.';
+      throw this.#emitFailure(this.#failure(message, lockedError(lock.resources)));
+    }
     return { attempts: [this.#vote()], start };
   }
 
   /**
-   * Keeps the resources locked for `duration` milliseconds from now. Sends no request. Use the returned lock
-   * afterwards.
+   * Keeps the resources locked for `duration` milliseconds from now. Use the returned lock afterwards.
    *
    * @throws ExecutionError if they are no longer held, or if a signal is closing the client of a lock from `acquire`
    */
   async extend(existing: Lock, duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
     const holding = resourcesByLock.get(existing);
-    if (!holding || existing.expiration < this.#client.clock.wall()) {
-      throw new ExecutionError('Cannot extend an already-expired lock.', []);
-    }
+    if (!holding || existing.expiration < this.#client.clock.wall()) throw expiredError();
     if (holding.isDraining) {
       throw new ExecutionError(
         'Cannot extend a lock during shutdown: stop the work and release the lock.',
         [],
       );
     }
-    holding.extend(duration);
+    const isExtended = await holding.extend(duration).catch((error: unknown) => {
+      throw this.#emitFailure(this.#failureBy('Cannot extend the lock', error));
+    });
+    if (!isExtended) throw expiredError();
     existing.expiration = 0;
     const { resources, value } = existing;
-    return Promise.resolve(this.#createLock(holding, { resources, duration, settings, value }));
+    return this.#createLock(holding, { resources, duration, settings, value });
   }
 
   /**
@@ -167,18 +169,21 @@ export class Redlock extends EventEmitter {
     const onAbort = (reason: Error): void => {
       // `ABORTED` means that the routine has thrown, which is no failure of the lock.
       const hasThrown = isLeaseholdError(reason, 'ABORTED');
-      const failure = hasThrown ? undefined : this.#failure(resources, reason);
+      const failure = hasThrown ? undefined : this.#failureBy('The routine has to stop', reason);
       signal.error = failure ?? reason;
       // Abort before emitting the event, because a listener may throw.
       controller.abort();
       if (failure) this.#emitFailure(failure);
     };
-    const locks = this.#client.lockAll(resources);
+    const end = endOfRoutine(duration);
+    const locks = this.#client.expiringLocks(resources);
+    let stopExtending = (): void => undefined;
     let holding: HeldResources | undefined;
     try {
       return await locks.runHolding(
-        () => this.#acquireAll(locks, settings),
+        () => this.#acquireAll(locks, end, settings),
         (held) => {
+          stopExtending = keepExtending(held, this.#client.clock, end);
           holding = new HeldResources(held, this.#client.clock, undefined, onAbort);
           checkClockOnRead(signal, () => held.valid);
           const lock = this.#createLock(holding, { resources, duration, settings });
@@ -186,20 +191,20 @@ export class Redlock extends EventEmitter {
         },
       );
     } catch (error) {
-      if (!holding) throw this.#emitFailure(this.#failure(resources, error));
+      if (!holding) throw this.#emitFailure(this.#notAcquired(error));
       // As in redlock, a loss takes precedence over the error of the routine.
       if (holding.isLost && signal.error instanceof ExecutionError) throw signal.error;
       throw error;
+    } finally {
+      stopExtending();
     }
   }
 
-  async #acquireAll(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
+  async #acquireAll(locks: LockAll, end: StatedEnd, settings?: Settings): Promise<HeldAll> {
     const timeout = maxWaitMs(mergeSettings(settings, this.settings));
     // Disable leasehold's check against acquiring a lock that the caller already holds. Redlock has no such check, so a
     // routine may start other work that waits for the same lock.
-    const held = await outsideOfHolds(() =>
-      timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
-    );
+    const held = await outsideOfHolds(() => acquireUnlessHeld(this.#client, locks, timeout, end));
     if (!held) throw lockedError(locks.names);
     return held;
   }
@@ -215,14 +220,19 @@ export class Redlock extends EventEmitter {
     return lock;
   }
 
-  /**
-   * Builds the error that redlock throws for a failed operation.
-   *
-   * @param cause - the reason for the failure; undefined if the resources were locked, or no longer held
-   */
-  #failure(resources: readonly string[], cause?: unknown): ExecutionError {
-    const error = isError(cause) && !isHeldByOther(cause) ? cause : lockedError(resources, cause);
-    return new ExecutionError(QUORUM_ERROR_MESSAGE, [this.#vote(error)], { cause: error });
+  #notAcquired(error: unknown): ExecutionError {
+    if (error instanceof ResourceLockedError) return this.#failure(QUORUM_ERROR_MESSAGE, error);
+    return this.#failureBy('Cannot acquire the lock', error);
+  }
+
+  #failureBy(what: string, error: unknown): ExecutionError {
+    const cause = asError(error);
+    return this.#failure(`${what}: ${cause.message}`, cause);
+  }
+
+  /** Every failure is an `ExecutionError`, as in redlock, because programs rethrow other errors. */
+  #failure(message: string, cause: Error): ExecutionError {
+    return new ExecutionError(message, [this.#vote(cause)], { cause });
   }
 
   /** Emits the failure's cause as an `error` event, and returns the failure. */
@@ -257,25 +267,12 @@ function checkDuration(duration: number): void {
   if (duration <= 0) throw new RangeError(`Duration must be positive: it is ${String(duration)}`);
 }
 
-/**
- * A lock of `acquire()` has no signal, so its holder relies on the duration even after its session is lost. The
- * lock-delay covers what the margin between a valid session and its takeover does not.
- */
-function lockDelayFor(duration: number, ttlMs: number): number {
-  const seconds = Math.ceil((duration - ttlMs * MARGIN) / 1_000);
-  return Math.min(Math.max(0, seconds), MAX_LOCK_DELAY) * 1_000;
+function expiredError(): ExecutionError {
+  return new ExecutionError('Cannot extend an already-expired lock.', []);
 }
 
-/** Whether a wait timed out because another process held the lock, rather than because of API server errors. */
-function isHeldByOther(error: Error): boolean {
-  let first = error;
-  while (isError(first.cause)) first = first.cause;
-  return isLeaseholdError(first, 'TIMEOUT');
-}
-
-function lockedError({ length }: readonly string[], cause?: unknown): ResourceLockedError {
+function lockedError({ length }: readonly string[]): ResourceLockedError {
   return new ResourceLockedError(
     `The operation was applied to: 0 of the ${String(length)} requested resources.`,
-    { cause },
   );
 }

@@ -1,10 +1,12 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import type { ServerTime } from '../../protocol/expiry.ts';
 import type { PatchOperation } from '../../protocol/json-patch.ts';
 import { withQuotaAwareCreate } from './quota-aware-create.ts';
 import type { QuotaLag } from './quota-lag.ts';
 import { asLease } from './lease-shape.ts';
 import { MutatedWrites, type MutationDeps } from './mutated-writes.ts';
+import { ServerClock } from './server-clock.ts';
 import type { Done, LeaseOutcome, Outcome, Unknown } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
 import type { BackoffWaiter, CanWait, KubeRequest, Requests } from '../transport/requests.ts';
@@ -106,6 +108,8 @@ export interface LeaseApi {
   expectEvents(canWait?: CanWait): (() => void) | undefined;
   /** See {@link Requests.waitOutBackoff}. */
   waitOutBackoff(waiter: BackoffWaiter, signal: AbortSignal): Promise<void> | undefined;
+  /** The bounds are infinite before the first response, and for a client without `deps`. */
+  serverTime(): ServerTime;
   readonly quotaLag: QuotaLag;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
@@ -143,6 +147,7 @@ export function leaseApi(
   deps?: MutationDeps,
 ): LeaseApi {
   const mutatedWrites = deps && new MutatedWrites(deps);
+  const serverClock = deps && new ServerClock(deps.clock);
   const collection = `/apis/${LEASE_API_VERSION}/namespaces/${namespace}/leases`;
   const permissions = new Permissions(isPermitted, () => isStarting(requests, { deadline }));
   const send = async (
@@ -156,8 +161,10 @@ export function leaseApi(
     const query = fieldManager || isDryRun ? { query: options } : {};
     const once = (): Promise<Outcome<unknown>> =>
       requests.request({ deadline, path, ...request, ...limits, ...query });
+    const sentAt = deps?.clock.now() ?? 0;
     const outcome = await permissions.classify(method.toLowerCase(), once, () => get(name, limits));
     if (outcome.kind === 'done') {
+      if (outcome.serverTime !== undefined) serverClock?.onResponse(outcome.serverTime, sentAt);
       const valid = validateResponse(outcome, name, method === 'DELETE');
       // Renewals have a pace of their own, and a delay could lose a hold.
       if (valid.kind !== 'done' || limits.lane === 'heartbeats') return valid;
@@ -193,6 +200,7 @@ export function leaseApi(
     isOverloaded: () => requests.isOverloaded?.() ?? false,
     expectEvents: (canWait) => requests.expectEvents?.(canWait),
     waitOutBackoff: (waiter, signal) => requests.waitOutBackoff?.(waiter, signal),
+    serverTime: () => serverClock?.now() ?? { earliest: -Infinity, latest: Infinity },
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),

@@ -49,6 +49,8 @@ export interface HoldSpec {
   readonly lockDelay?: number | undefined;
   /** Additional fields of the entry: `key=value` pairs, separated by single spaces. */
   readonly more?: string;
+  /** Whether the entry states when the hold ends; see `protocol/expiry.ts`. Its caller waits for dead holders itself. */
+  readonly isExpiring?: boolean;
   /** Set if it is known how many processes use the lock at once. `few` never back off, and `many` spread their leaves. */
   readonly contenders?: 'few' | 'many';
 }

@@ -9,6 +9,7 @@ import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Caller } from '../hold/backend.ts';
 import type { Hold } from '../hold/held.ts';
+import { ExpiryPublisher } from './expiry-publisher.ts';
 import { LocalTurns, WATCH_AFTER_MS } from './local-turns.ts';
 import { MetadataPublisher } from './metadata-publisher.ts';
 import { downgrade } from './own-entry.ts';
@@ -32,6 +33,8 @@ const REMOVED =
  * removes the annotation.
  */
 export class HolderEntry extends ProcessHold {
+  /** Set if the entry states when the hold ends. That takes the place of the callers' metadata. */
+  readonly expiry: ExpiryPublisher | undefined;
   readonly #target: LockTarget;
   readonly #grant: Grant;
   readonly #onLost: (reason: string) => void;
@@ -42,6 +45,7 @@ export class HolderEntry extends ProcessHold {
   #cancelSupervisorUpdate: (() => void) | undefined;
   readonly #metadata: MetadataPublisher;
   #ownsWatch = false;
+  #outlivesClient = false;
   /** Set if this process was the first to ask for the release: see `postponeAfter`. */
   #postponeRelease: (() => Promise<void>) | undefined;
   #mode: Mode;
@@ -73,6 +77,7 @@ export class HolderEntry extends ProcessHold {
     this.#mode = target.spec.mode;
     this.#seenInVersion = grant.version;
     this.#metadata = new MetadataPublisher(target, grant.attempt);
+    this.expiry = target.spec.isExpiring ? new ExpiryPublisher(target, grant.attempt) : undefined;
     this.#unsubscribe = target.view.subscribe(this.#checkRecord);
     const lost = grant.attempt.session.signal;
     addSharedListener(lost, this.#sessionLost);
@@ -161,7 +166,7 @@ export class HolderEntry extends ProcessHold {
    */
   publishMetadata(): void {
     const [first] = this.holds;
-    if (first) this.#metadata.publish(...first);
+    if (first && !this.expiry) this.#metadata.publish(...first);
   }
 
   /**
@@ -183,11 +188,20 @@ export class HolderEntry extends ProcessHold {
     }
   }
 
+  /**
+   * Makes the client's `close()` leave this entry in the Lease. The session is then revoked, and others remove the entry
+   * after its lock-delay.
+   */
+  outliveClient(): void {
+    this.#outlivesClient = true;
+  }
+
   async release(rejoin?: Rejoin): Promise<boolean> {
     if (this.#hasEnded()) return true;
     this.#end();
     const { attempt } = this.#grant;
     attempt.leave();
+    if (this.#outlivesClient) return false;
     const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
     const start = (): Promise<boolean> => this.#target.releases?.add(attempt.id, send) ?? send();
     const { leaves, postponedReleases } = this.#target.context;
@@ -326,6 +340,7 @@ export class HolderEntry extends ProcessHold {
     this.#cancelSupervisorUpdate?.();
     this.#cancelVerify?.();
     this.#metadata.stop();
+    this.expiry?.stop();
     this.#unsubscribe();
     const { attempt } = this.#grant;
     removeSharedListener(attempt.session.signal, this.#sessionLost);

@@ -1,5 +1,6 @@
 import { closed, invalid } from '../../util/errors.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
+import { EXPIRING_FIELD } from '../../protocol/expiry.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { checkReason } from '../../protocol/metadata.ts';
 import { ReleaseBatch } from './release-batch.ts';
@@ -9,6 +10,7 @@ import { Cohort } from './cohort.ts';
 import type { HoldSpec, LockContext } from './context.ts';
 import { LockAll, type NamedLock } from '../hold/lock-all.ts';
 import { Lock } from '../hold/lock.ts';
+import { OverdueHolders } from './overdue-holders.ts';
 import { Recovery, type OnShutdown } from './recovery.ts';
 import { Semaphore } from '../hold/semaphore.ts';
 import { removeDead } from './try-once.ts';
@@ -21,13 +23,15 @@ let instanceCount = 0;
 /** The locks of one process in one namespace. */
 export class Locks {
   readonly recovery: Recovery;
+  readonly overdueHolders: OverdueHolders;
   readonly #number = (instanceCount += 1);
   readonly #context: LockContext;
   readonly #cohorts = new Map<string, Cohort>();
-  #closed = false;
+  readonly #closing = new AbortController();
 
   constructor(context: LockContext, onShutdown?: OnShutdown) {
     this.recovery = new Recovery(context, onShutdown);
+    this.overdueHolders = new OverdueHolders(context, this.#closing.signal);
     this.#context = context;
   }
 
@@ -43,7 +47,12 @@ export class Locks {
   }
 
   /** Combines locks, sorted by Lease name so that all programs acquire them in the same order. */
-  lockAll<N extends string>(originals: readonly N[], lockDelay?: number): LockAll<N> {
+  lockAll<N extends string>(
+    originals: readonly N[],
+    lockDelay?: number,
+    isExpiring = false,
+  ): LockAll<N> {
+    const expiring = isExpiring && { isExpiring, more: EXPIRING_FIELD };
     const names = [...new Set(originals)];
     if (names.length === 0) {
       throw invalid('lockAll needs the name of at least one lock');
@@ -53,7 +62,7 @@ export class Locks {
     for (const name of names) {
       const { lease } = leaseName(name);
       const { lock, names: others } = byLease.get(lease) ?? {
-        lock: this.lock(name, { mode: 'exclusive', lockDelay }, together),
+        lock: this.lock(name, { mode: 'exclusive', lockDelay, ...expiring }, together),
         names: [],
       };
       byLease.set(lease, { lock, names: [...others, name] });
@@ -95,12 +104,12 @@ export class Locks {
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
+    this.#closing.abort();
     await Promise.all([...this.#cohorts.values()].map((cohort) => cohort.close()));
   }
 
   #checkOpen(): void {
-    if (this.#closed) throw closed();
+    if (this.#closing.signal.aborted) throw closed();
   }
 
   #backend(name: LeaseName, spec: HoldSpec, together: readonly LeaseName[] = []): LockBackend {
@@ -112,6 +121,8 @@ export class Locks {
       eventFields: () => ({ lock: name.original }),
       granter: this.#cohortOf(name, spec),
       onTimeout: () => {
+        // The next such call gets past a dead holder by itself.
+        if (spec.isExpiring) return;
         for (const one of [...together, name]) this.recovery.onTimeout(one);
       },
       requestRelease: async (reason = '') => {
@@ -129,9 +140,9 @@ export class Locks {
    * looks up the cohort on every call, because idle cohorts are deleted.
    */
   #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
-    const { mode, of = 1, lockDelay = 0 } = spec;
-    // The key includes the lock-delay, because callers with different lock-delays cannot share an entry.
-    const key = `${mode} ${String(of)} ${String(lockDelay)} ${name.lease}`;
+    const { mode, of = 1, lockDelay = 0, more = '' } = spec;
+    // The key includes the fields of the entry, because callers that differ in them cannot share one.
+    const key = `${mode} ${String(of)} ${String(lockDelay)} ${more} ${name.lease}`;
     return () => {
       const known = this.#cohorts.get(key);
       if (known) return known;
@@ -143,7 +154,7 @@ export class Locks {
         () => void this.#cohorts.delete(key),
       );
       this.#cohorts.set(key, cohort);
-      if (this.#closed) void cohort.close();
+      if (this.#closing.signal.aborted) void cohort.close();
       return cohort;
     };
   }

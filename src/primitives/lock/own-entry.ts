@@ -30,6 +30,27 @@ export function downgrade(target: LockTarget, { id, session }: Attempt): Promise
   });
 }
 
+/**
+ * Replaces the field `data` of a holder. Resolves with false if `signal` aborts first, or the Lease no longer lists the
+ * attempt.
+ *
+ * @throws LeaseholdError if the API server rejects the write permanently
+ */
+export function writeData(
+  target: LockTarget,
+  { id }: Attempt,
+  data: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { view, context, name } = target;
+  const retryPolicy = new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
+  return rewrite(target, id, view.state(), { retryPolicy, signal }, (record, holder) => {
+    if (holder.text.split(' ').includes(`data=${data}`)) return true;
+    const text = withField(holder.text, 'data', data);
+    return () => writeSettlement(target, record, withText(record.holders, id, text));
+  });
+}
+
 export type SendPatch = (operations: readonly PatchOperation[]) => Promise<Outcome<unknown>>;
 
 /** Sends the operations of one or more {@link entryPatch} as one request. */

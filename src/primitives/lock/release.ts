@@ -96,7 +96,7 @@ export async function removeStaleEntry(
   stop: AbortSignal,
 ): Promise<void> {
   const { context, spec, name } = target;
-  const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
+  const delay = 2 * attempt.session.ttl + Math.max(spec.lockDelay ?? 0, attempt.extendedLockDelay);
   // A session lists a limited number of abandoned attempts. Ending their waits with it bounds the timers too.
   const { signal, unlink } = linked([
     stop,

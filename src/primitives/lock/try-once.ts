@@ -1,4 +1,5 @@
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { UNWANTED } from '../../util/abort.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
@@ -181,13 +182,14 @@ async function isHeldByLiveHolders(
  * attempt of this process.
  */
 async function isProvenDead(
-  { context, name }: LockTarget,
+  { context, name, spec }: LockTarget,
   entry: Entry,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   if (entry.version > FORMAT_VERSION || context.sessions.isCurrentEntry(entry)) return false;
   context.sessions.abandonStaleEntries([entry]);
-  return context.deaths.provenDeadNow(entry, name.original, signal);
+  const waitSignal = spec.isExpiring ? AbortSignal.abort(UNWANTED) : signal;
+  return context.deaths.provenDeadNow(entry, name.original, signal, waitSignal);
 }
 
 async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {

@@ -1,6 +1,7 @@
 import { holderOfEntry, reservationOwner, type Holder } from '../../diagnosis/holder/holder.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
+import { EXPIRY_MARGIN_MS } from '../../protocol/expiry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isMember } from '../../protocol/metadata.ts';
@@ -49,7 +50,8 @@ export class DeathDetector {
   readonly isDead = (entry: Entry): boolean => {
     const session = this.#cachedSession(entry);
     if (!session) return false;
-    return session.isAbandoned(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
+    if (session.isAbandoned(entry.id)) return true;
+    return session.deadFor !== undefined && this.#delayAfter(entry, session.deadFor) <= 0;
   };
 
   /** Returns the entry's remaining lock-delay in ms. Returns 0 if the entry's session is not known to be dead. */
@@ -58,7 +60,19 @@ export class DeathDetector {
     if (session?.deadFor === undefined || session.isAbandoned(entry.id)) return 0;
     // Round up. A timer for a tiny fraction of a millisecond would not advance the virtual clock in tests, so the
     // delay would never end.
-    return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
+    return Math.max(0, Math.ceil(this.#delayAfter(entry, session.deadFor)));
+  }
+
+  /** The lock-delay covers the whole duration of a hold. A stated end shows how much of that is left. */
+  #delayAfter(entry: Entry, deadFor: number): number {
+    const left = lockDelayOf(entry) - deadFor;
+    if (entry.endsAt === undefined) return left;
+    return Math.min(left, entry.endsAt + EXPIRY_MARGIN_MS - this.#api.serverTime().earliest);
+  }
+
+  /** See {@link WatchedSession.lastSeen}. Sends no request. */
+  heartbeatOf(entry: Entry): string | undefined {
+    return this.#cachedSession(entry)?.lastSeen;
   }
 
   /**
@@ -128,8 +142,8 @@ export class DeathDetector {
     waitSignal = signal,
   ): Promise<boolean> {
     await this.#sessionOf(entry, lock).proveDead(entry, signal, waitSignal);
-    const left = this.delayLeft(entry);
-    if (left > 0) await pause(this.#deps.clock, left, waitSignal);
+    for (let left; (left = this.delayLeft(entry)) > 0 && !waitSignal?.aborted;)
+      await pause(this.#deps.clock, left, waitSignal);
     return this.isDead(entry);
   }
 

@@ -92,6 +92,7 @@ needs(installed('bash')).describe('.ci/run --full', () => {
   test.each([
     ['hosts', '**/*'],
     ['replicas', '*'],
+    ['redlock-packages', '*'],
   ])('leaves the tests of %s to the full tier', (step, files) => {
     const command = `npm run test:cluster -- cluster/${step}/`;
     expect(runCi('--full', step).commands).toContain(command);

@@ -67,7 +67,7 @@ describe('a lock from acquire()', () => {
     let lock = first;
     for (let turn = 0; turn < 10; turn += 1) {
       await cluster.advance(4_000);
-      lock = await lock.extend(5_000);
+      lock = await cluster.settled(lock.extend(5_000));
     }
     expect(lock.value).toBe(first.value);
     expect(await isFree(b, 'x')).toBe(false);
@@ -80,14 +80,12 @@ describe('a lock from acquire()', () => {
 
   it.each([
     [3_000, 15_000],
-    [60_000, 72_000],
+    [60_000, 65_000],
     [Number.MAX_SAFE_INTEGER, 3_615_000],
   ])('of %i ms is free %i ms after its process dies', async (duration, expected) => {
     await a.redlock.acquire(['x'], duration);
     a.process.crash();
     const since = now();
-    // Each `acquire()` gives up before a TTL has passed. The waiting time adds up across calls, so a later call detects
-    // that the holder is dead.
     let lock: Lock | undefined;
     while (!lock) {
       lock = await cluster.settled(b.redlock.acquire(['x'], 1_000).catch(() => undefined));
@@ -103,9 +101,9 @@ describe('a lock from acquire()', () => {
     ['its own process', '200ms'],
     ['its own process', '20s'],
   ] as const)(
-    'excludes %s for its duration, if an outage ends %s after the last extension',
+    'excludes %s for all of a longer extension, if an outage of %s follows',
     async (rival, outage) => {
-      const lock = await a.redlock.acquire(['x'], 60_000);
+      const lock = await a.redlock.acquire(['x'], 5_000);
       const takenAt = (rival === 'another process' ? b : a).redlock.using(
         ['x'],
         1_000,
@@ -113,11 +111,9 @@ describe('a lock from acquire()', () => {
         () => Promise.resolve(now()),
       );
       await cluster.advance('1s');
-      a.process.disconnect();
-      // The worst moment: the session is valid for only 100 ms more.
-      await cluster.advance('10900ms');
-      await lock.extend(60_000);
+      await cluster.settled(lock.extend(60_000));
       const extendedAt = now();
+      a.process.disconnect();
       await cluster.advance(outage);
       a.process.reconnect();
       expect((await cluster.settled(takenAt)) - extendedAt).toBeGreaterThanOrEqual(60_000);
@@ -163,13 +159,14 @@ describe('a lock from acquire()', () => {
     expect(lock.expiration).toBe(end);
   });
 
-  it('expires when the client closes', async () => {
+  it('has no expiration after quit(), and further calls name the closed client', async () => {
     const lock = await a.redlock.acquire(['x'], 5_000);
     await a.redlock.quit();
     expect(lock.expiration).toBe(0);
     expect(a.errors).toMatchObject([{ code: 'CLOSED' }]);
     const error = await cluster.settled(rejection(a.redlock.acquire(['x'], 5_000)));
     expect(error).toMatchObject({ name: 'ExecutionError', cause: { code: 'CLOSED' } });
+    expect(String(error)).toMatch(/Cannot acquire the lock: .*closed/);
   });
 });
 

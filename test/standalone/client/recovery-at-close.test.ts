@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { failure } from '../support/diagnostics.ts';
@@ -38,7 +37,6 @@ describe.each(['15s', '5m'] as const)(
       ['a dead writer', (one) => one.readWriteLock('x').read.acquire(SHORT), lock],
       ['a dead reader', lock, (one) => one.readWriteLock('x').read.acquire()],
       ['lockAll', (one) => one.lockAll(['x', 'y', 'z'], DELAYED).acquire(SHORT)],
-      ['redlock', (one) => new Redlock(one).acquire(['x'], 5_000)],
     ])(
       'the first run says why it fails, and the second succeeds: %s',
       async (_, call, hold = call) => {

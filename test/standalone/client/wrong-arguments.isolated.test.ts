@@ -145,6 +145,8 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     close: ['fails'],
     serve: 'internal',
     closeBy: 'internal',
+    expiringLocks: 'internal',
+    serverNow: 'internal',
     skipRecovery: 'internal',
     waitCause: 'internal',
     semaphoreOfCommand: 'internal',

@@ -67,6 +67,14 @@ it('a session with its own timing and an unknown container keeps its lock for it
   expect(held.fence).toBeGreaterThan(world.storedToken('x'));
 });
 
+it('a stored end keeps a lock for its extension, and no longer', async () => {
+  const world = await RestoredWorld.open('stated-end');
+  const [held, seconds] = await world.timed(world.client.lock('x').acquire());
+  expect(seconds).toBeGreaterThanOrEqual(60);
+  expect(seconds).toBeLessThan(70);
+  expect(held.fence).toBeGreaterThan(world.storedToken('x'));
+});
+
 it('a stored reservation holds its lock until unreserve ends it', async () => {
   const world = await RestoredWorld.open('reservation');
   await world.operate();

@@ -1,0 +1,106 @@
+/** Keeps the end of a lock's duration in its entries, where other processes read it; see `protocol/expiry.ts`. */
+import type { Leasehold } from '../../client/leasehold.ts';
+import type { HeldAll, HoldAll } from '../../primitives/hold/held-all.ts';
+import type { Hold } from '../../primitives/hold/held.ts';
+import type { ExpiryPublisher } from '../../primitives/lock/expiry-publisher.ts';
+import type { HolderEntry } from '../../primitives/lock/holder-entry.ts';
+import { MAX_LOCK_DELAY } from '../../protocol/entry.ts';
+import { expiryMetadata, TOLERANCE_MS } from '../../protocol/expiry.ts';
+import type { Metadata } from '../../protocol/metadata.ts';
+import type { Clock } from '../../util/clock.ts';
+
+/** A longer duration would not be a valid date. */
+const MAX_DURATION_MS = 100 * 365 * 86_400_000;
+/** `using` states its next end this long before the last one. */
+const EXTENSION_LEAD_MS = 500;
+/** With the lead, this limits `using` to one write a second. */
+const MIN_ROUTINE_MS = 1_500;
+
+export interface StatedEnd {
+  /** In milliseconds from now. */
+  readonly duration: number;
+  /** In seconds. Without one, the hold ends with its session, and the end is only a hint. */
+  readonly lockDelay?: number;
+}
+
+/** A lock of `acquire` has no signal, so its holder relies on the duration even after its session has ended. */
+export function endOfLock(duration: number): StatedEnd {
+  const lockDelay = Math.min(Math.ceil(duration / 1_000), MAX_LOCK_DELAY);
+  return { duration: Math.min(duration, MAX_DURATION_MS), lockDelay };
+}
+
+export function endOfRoutine(duration: number): StatedEnd {
+  return { duration: Math.min(Math.max(duration, MIN_ROUTINE_MS), MAX_DURATION_MS) };
+}
+
+export function endMetadata(client: Leasehold, { duration, lockDelay = 0 }: StatedEnd): Metadata {
+  return expiryMetadata({ endsAt: client.serverNow() + duration, lockDelay });
+}
+
+/**
+ * Corrects the end that was stated before the wait for the locks, if the holder will rely on it. Releases the locks
+ * and resolves with false if they were lost meanwhile, or the client is closing.
+ */
+export async function confirmEnd(held: HeldAll, clock: Clock, end: StatedEnd): Promise<boolean> {
+  const isRight = ({ leftMs }: ExpiryPublisher): boolean =>
+    Math.abs(leftMs - end.duration) <= TOLERANCE_MS;
+  if (end.lockDelay === undefined || publishersOf(held).every(isRight)) return true;
+  let isStored = false;
+  try {
+    isStored = (await storeEnd(held, clock, end)) && !held.signal.aborted;
+    return isStored;
+  } finally {
+    if (!isStored) void held.release();
+  }
+}
+
+/**
+ * Resolves with true when the stored end covers the duration from that moment, and with false if the locks were lost.
+ *
+ * @throws LeaseholdError if the API server rejects the write permanently
+ */
+export async function storeEnd(
+  held: HeldAll,
+  clock: Clock,
+  { duration, lockDelay = 0 }: StatedEnd,
+): Promise<boolean> {
+  const publishers = publishersOf(held);
+  let latency = 0;
+  do {
+    const sentAt = clock.now();
+    const writes = publishers.map((one) => one.publish(latency + duration, lockDelay));
+    if ((await Promise.all(writes)).includes(false) || !held.valid) return false;
+    latency = clock.now() - sentAt;
+  } while (!publishers.every((one) => one.covers(duration)));
+  return true;
+}
+
+/** Moves the end before it has passed, so that others see a live holder at once. Returns a function that stops. */
+export function keepExtending(held: HeldAll, clock: Clock, { duration }: StatedEnd): () => void {
+  const publishers = publishersOf(held);
+  let isStopped = false;
+  const extend = async (): Promise<void> => {
+    const writes = publishers.map((one) => one.publish(duration, 0));
+    // After a rejection, others still recognize this holder by its renewals.
+    const stored = await Promise.all(writes).catch(() => [false]);
+    if (!isStopped && !stored.includes(false)) cancel = schedule();
+  };
+  const schedule = (): (() => void) => {
+    const leftMs = Math.min(duration, ...publishers.map((one) => one.leftMs));
+    return clock.schedule(Math.max(0, leftMs - EXTENSION_LEAD_MS), () => void extend());
+  };
+  let cancel = schedule();
+  return () => {
+    isStopped = true;
+    cancel();
+  };
+}
+
+/** No `instanceof`, because the client may come from another copy of leasehold. */
+export function holdsOf(held: HeldAll): readonly Hold<HolderEntry>[] {
+  return (held as HoldAll<string>).holds as readonly Hold<HolderEntry>[];
+}
+
+function publishersOf(held: HeldAll): ExpiryPublisher[] {
+  return holdsOf(held).flatMap(({ entry }) => entry.expiry ?? []);
+}
