@@ -6,8 +6,8 @@ import { connect } from 'leasehold';
 import { sendInvoice } from './invoice.ts';
 import { shutDownOnSignals } from './shutdown.ts';
 
-// Do not set `releaseOnSignals`: it would close the client without waiting for HTTP requests to finish.
-const leasehold = await connect();
+// The client stays open until the handler below closes it.
+const leasehold = await connect({ releaseOnSignals: 'unless-handled' });
 const app = express();
 
 app.post('/invoices', async (_, response) => {

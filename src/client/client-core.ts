@@ -28,6 +28,7 @@ import { DeathDetector } from '../session/liveness/death-detector.ts';
 import { Sessions } from '../session/sessions.ts';
 import { linked } from '../util/abort.ts';
 import type { Deps } from '../util/deps.ts';
+import { OpenCalls } from '../callbacks/open-calls.ts';
 import { ReleaseWait } from '../callbacks/release-wait.ts';
 import { TaskTracker } from '../callbacks/task-tracker.ts';
 import { WorkScope } from '../callbacks/work-scope.ts';
@@ -42,6 +43,10 @@ export const RELEASE_WAIT_MS = 5_000;
 
 /** After a `handled-signal`, a listener of the application keeps the process running. */
 export type CloseCause = 'call' | 'signal' | 'handled-signal';
+
+interface Component {
+  close(): Promise<void>;
+}
 
 /** Counts the `LockServer` clients of this process. Each has its number in its keys, so their locks are never confused. */
 let clients = 0;
@@ -90,6 +95,8 @@ export class ClientCore {
   readonly ttlMs: number;
   /** The sessions that this process uses as a client of lock servers. */
   readonly #clientSessions: Sessions;
+  /** The groups in which those servers are found. Unlike the application's, they outlast a drain. */
+  readonly #serverGroups: Groups;
   /** By Lease name: two names may map to the same servers, for which this process must have only one client. */
   readonly #servers = new Map<string, { readonly service: Service; readonly server: LockServer }>();
   readonly #network: Network;
@@ -97,15 +104,19 @@ export class ClientCore {
   readonly #onClosed: () => void;
   readonly #ending = new AbortController();
   readonly #releaseWait = new ReleaseWait();
+  readonly #openCalls: OpenCalls;
+  readonly #closings = new Map<Component, Promise<void>>();
   readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(transport: Requests, baseDeps: Deps, settings: ClientSettings, onClosed: () => void) {
     const { namespace, identity, ttl, crashDelayMs, restAfter, isPermitted, announcer } = settings;
     const { principal = new Principal() } = settings;
+    this.#openCalls = new OpenCalls(baseDeps.clock);
     const deps: Deps = {
       ...baseDeps,
       // `close()` reports all slow callbacks in one event. A sidecar delays its step-down on purpose, for its programs.
       isStepDownWarningMuted: () => this.isClosing || settings.isForOthers === true,
+      openCalls: this.#openCalls,
       releaseWait: this.#releaseWait,
       crashDelayMs: crashDelayFor(ttl * 1_000, crashDelayMs),
       untilTimeStops: settings.untilTimeStops,
@@ -156,6 +167,7 @@ export class ClientCore {
       isTermWatched: sessionSettings.isWatched,
     });
     this.groups = new Groups(context);
+    this.#serverGroups = new Groups(context);
     this.shards = new AllShards(context);
     this.schedules = new Schedules(context);
     this.shared = new SharedState(context);
@@ -188,7 +200,7 @@ export class ClientCore {
       deps,
       tasks,
       status,
-      group: (members) => this.groups.group(members),
+      group: (members) => this.#serverGroups.group(members),
       network: this.#network,
     });
     clients += 1;
@@ -216,6 +228,15 @@ export class ClientCore {
     }
   }
 
+  /** See `Leasehold.drain()`. */
+  async drain(): Promise<void> {
+    this.#releaseWait.start();
+    this.context.sessions.letProcessExit();
+    this.#openCalls.onSignal();
+    const { shards, groups, schedules, elections } = this;
+    await WorkScope.outside(() => this.#closeAll([shards, groups, schedules, elections]));
+  }
+
   /** See `Leasehold.close()`. The listeners that it notifies may call it again. */
   close(cause: CloseCause = 'call'): Promise<void> {
     // The caller of `close()` may be the holder, so a call never waits for a release.
@@ -233,6 +254,17 @@ export class ClientCore {
     void this.closed.then(deps.clock.schedule(RELEASE_WAIT_MS, end));
   }
 
+  /** Closes each component only once, so that `close()` also waits for what a drain has begun. */
+  #closeAll(components: readonly Component[]): Promise<unknown> {
+    return Promise.all(
+      components.map((component) => {
+        const closing = this.#closings.get(component) ?? component.close();
+        this.#closings.set(component, closing);
+        return closing;
+      }),
+    );
+  }
+
   async #close(): Promise<void> {
     this.#ending.abort();
     const { deps, tasks, deaths, sessions } = this.context;
@@ -244,7 +276,7 @@ export class ClientCore {
     const services = Array.from(this.#servers.values(), ({ service }) => service);
     const { shards, locks, groups, schedules, shared, elections } = this;
     const components = [...services, shards, locks, groups, schedules, shared, elections];
-    await Promise.all(components.map((component) => component.close()));
+    await this.#closeAll([...components, this.#serverGroups]);
     stopWaiting();
     const recovered = locks.recovery.run().then(() => deaths.close());
     const finished = this.#releaseWait.isActive

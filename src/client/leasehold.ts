@@ -36,6 +36,9 @@ import {
 import { ShutdownProxy } from './shutdown-proxy.ts';
 import { CLIENT_METHODS, ownerOf, SERVER_METHODS } from './signatures.ts';
 
+/** How long locks stay usable after a signal that the application handles. A Pod has 30 s by default. */
+const DRAIN_MS = 20_000;
+
 /**
  * A client for the locks and elections in one namespace. Create it with `connect()`. Methods such as `lock(name)` send
  * no request, and throw `INVALID_ARGUMENT` if the name or an option is invalid.
@@ -65,6 +68,7 @@ export class Leasehold implements AsyncDisposable {
   readonly #core: ClientCore;
   readonly #proxy: ShutdownProxy;
   readonly #untilAllClosed: (closing: Promise<void>) => Promise<unknown>;
+  #drain: Promise<void> | undefined;
 
   /** @internal */
   constructor(
@@ -240,6 +244,30 @@ export class Leasehold implements AsyncDisposable {
   semaphoreOfCommand(name: string, { permits, lockDelay }: SemaphoreOptions): Semaphore {
     const delay = lockDelaySeconds(lockDelay);
     return this.#proxy.wrap(this.#core.locks.semaphore(name, permits, delay, true));
+  }
+
+  /**
+   * @internal
+   * Starts the shutdown after a signal that the application handles, whose requests may still need locks. Elections,
+   * jobs, shards and groups end at once, and the client closes later. Resolves when those have ended.
+   */
+  drain(): Promise<void> {
+    if (this.#core.isClosing) return this.closeBy('handled-signal');
+    if (this.#drain) return this.#drain;
+    this.skipRecovery();
+    const { clock } = this;
+    const close = (): void => void this.closeBy('handled-signal');
+    void this.closed.then(
+      clock.scheduleUnref?.(DRAIN_MS, close) ?? clock.schedule(DRAIN_MS, close),
+    );
+    this.#drain = this.#core.drain();
+    this.#proxy.delayUntil(this.#drain);
+    return this.#drain;
+  }
+
+  /** @internal Resolves when the client has closed. */
+  get closed(): Promise<void> {
+    return this.#core.closed;
   }
 
   /** @internal Explains a running wait for this lock, or a try that has just failed. Sends no request. */

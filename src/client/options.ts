@@ -69,8 +69,10 @@ export interface ConnectOptions {
   readonly connectTimeout?: Duration;
   /**
    * Whether to call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon).
-   * Afterwards the signal terminates the process. If the application has its own listener for SIGTERM or SIGINT, the
-   * application must exit the process. See `docs/reference/client.md`. The default is `false`.
+   * Afterwards the signal terminates the process. The default is `false`.
+   *
+   * If the application has its own listener for SIGTERM or SIGINT, elections, jobs, shards and groups end at once, and
+   * requests can take locks for another 20 s. See `docs/reference/client.md#signals`.
    *
    * With `'unless-handled'`, leasehold ignores any signal for which the application has a listener. The application
    * must then call `close()`.

@@ -24,7 +24,7 @@ type Observed = AsyncGenerator<unknown, void, undefined>;
 export class ShutdownProxy {
   readonly #clock: Clock;
   readonly #wrappers = new WeakMap<object, object>();
-  readonly #released = new AbortController();
+  #released = new AbortController();
   #closingSince: number | undefined;
   #maxDelayMs = MAX_DELAY_MS;
 
@@ -35,7 +35,10 @@ export class ShutdownProxy {
   delayUntil(released: Promise<unknown>, maxDelayMs = MAX_DELAY_MS): void {
     this.#maxDelayMs = maxDelayMs;
     this.#closingSince = this.#clock.now();
-    void released.finally(() => this.#released.abort());
+    // A close may follow a drain.
+    const controller = new AbortController();
+    this.#released = controller;
+    void released.finally(() => controller.abort());
   }
 
   /**

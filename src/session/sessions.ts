@@ -13,7 +13,7 @@ import type { Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import type { BackoffWaiter, CanWait } from '../kube/transport/requests.ts';
-import { errorOf } from '../kube/status-error.ts';
+import { errorOf, retryAfterOf } from '../kube/status-error.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes, type Attempt } from './session.ts';
 import { SessionCreation } from './session-creation.ts';
@@ -48,11 +48,16 @@ export interface SessionOptions {
 
 interface CallerOptions {
   readonly failsFast?: boolean;
+  /** Whether the caller repeats a failed try at once. Such callers in all processes should return together after an outage. */
+  readonly isPolling?: boolean;
   readonly canWait?: CanWait | undefined;
   /** The caller's deadline, or Infinity. A caller that states none is due at once, as a try or a job is. */
   readonly dueAt?: () => number;
 }
 
+/** The longest backoff of a CREATE within `POLLING_MS` after the call of a polling caller. */
+const POLLED_RETRY_MS = 250;
+const POLLING_MS = 10_000;
 /** How long `close()` waits for a pending CREATE. */
 const CREATE_GRACE_MS = 3_000;
 /**
@@ -61,6 +66,8 @@ const CREATE_GRACE_MS = 3_000;
  * session.
  */
 const IDLE_TIMEOUT_MS = 60_000;
+/** The idle timeout while the process shuts down, which a session must not hold up. */
+const DRAINING_IDLE_TIMEOUT_MS = 250;
 
 /**
  * Manages the sessions of this process in one namespace. Usually there is one session, which starts with the first lock
@@ -92,6 +99,9 @@ export class Sessions {
    * session can be ended without waiting for the rest of its TTL.
    */
   readonly #drained = new AbortController();
+  /** Aborts when the process starts to shut down, and at the latest at `close()`. */
+  readonly #shuttingDown = new AbortController();
+  #polledAt = -Infinity;
   #keepers = 0;
   #isWatched: boolean;
   #keepProcessAlive: Promise<void> | undefined;
@@ -120,6 +130,7 @@ export class Sessions {
     if (session?.open) return session;
     if (session) this.#retire(session);
     this.#current = undefined;
+    if (options.isPolling) this.#polledAt = this.#deps.clock.now();
     const caller = { ...Promise.withResolvers<Session>(), ...options };
     this.#callers.add(caller);
     this.#starting ??= inBackground(this.#deps.clock, () =>
@@ -139,6 +150,11 @@ export class Sessions {
   keep(): () => void {
     this.#keepers += 1;
     return () => void (this.#keepers -= 1);
+  }
+
+  /** From now on, an idle session ends soon, and the process may exit without one. */
+  letProcessExit(): void {
+    this.#shuttingDown.abort();
   }
 
   /** Watches the sessions from now on, as if {@link SessionOptions.isWatched} had been true. */
@@ -209,6 +225,7 @@ export class Sessions {
    */
   async close(workFinished: Promise<void> = Promise.resolve()): Promise<void> {
     this.#closing.abort();
+    this.#shuttingDown.abort();
     void workFinished.then(() => this.#drained.abort());
     const cancel = this.#deps.clock.schedule(CREATE_GRACE_MS, () => this.#abortCreate.abort());
     await this.#starting;
@@ -288,7 +305,9 @@ export class Sessions {
       }
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
-      const delay = retryPolicy.onFailure(confirmed, 'create');
+      const isPolled = clock.now() < this.#polledAt + POLLING_MS;
+      const maxDelay = isPolled ? Math.max(POLLED_RETRY_MS, retryAfterOf(confirmed)) : Infinity;
+      const delay = Math.min(retryPolicy.onFailure(confirmed, 'create'), maxDelay);
       for (const { failsFast, reject } of this.#callers) {
         if (failsFast) reject(errorOf(confirmed, `create ${what}`));
       }
@@ -332,7 +351,9 @@ export class Sessions {
     let before: number;
     do {
       before = session.attempts;
-      await pause(this.#deps.clock, idleTimeoutMs, this.#closing.signal);
+      await (this.#shuttingDown.signal.aborted
+        ? pause(this.#deps.clock, DRAINING_IDLE_TIMEOUT_MS, this.#closing.signal)
+        : pause(this.#deps.clock, idleTimeoutMs, this.#shuttingDown.signal));
       // Do not await between these checks and `#retire()`. Otherwise a caller could start an attempt on the session
       // after it was found idle. The checks rely on each caller of `current()` starting its attempt immediately.
       if (isAborted(this.#closing.signal) || this.#current !== session) return;
@@ -340,7 +361,7 @@ export class Sessions {
     this.#current = undefined;
     this.#retire(session);
     // Keep the Node event loop alive until the client closes. The timers of an active session have the same effect.
-    this.#keepProcessAlive ??= pause(this.#deps.clock, Infinity, this.#closing.signal);
+    this.#keepProcessAlive ??= pause(this.#deps.clock, Infinity, this.#shuttingDown.signal);
   }
 
   #retire(session: Session): void {

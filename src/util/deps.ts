@@ -1,4 +1,5 @@
 import type { Clock, Random } from './clock.ts';
+import type { LeaseholdError } from './errors.ts';
 import type { LeaseholdEvent, Observer, RenewalObserver } from './events.ts';
 
 /** The dependencies that all layers receive by injection, so that no layer uses globals. */
@@ -18,12 +19,30 @@ export interface Deps {
   readonly crashDelayMs?: number;
   /** For a virtual clock: resolves when nothing advances it. */
   readonly untilTimeStops?: (() => Promise<void>) | undefined;
+  /** See `OpenCalls`. */
+  readonly openCalls?: {
+    add(call: OpenCall, origin: CallOrigin, startedAt: number): void;
+    delete(call: OpenCall): void;
+  };
   /** See `ReleaseWait`. */
   readonly releaseWait?: {
     readonly isActive: boolean;
     ended(): Promise<void>;
     until(what: string, released: Promise<void>): Promise<void>;
   };
+}
+
+/** A wait or a hold. */
+export interface OpenCall {
+  /** Ends a wait, or tells the work of a hold to stop. */
+  stop(reason: LeaseholdError): void;
+}
+
+export interface CallOrigin {
+  /** When the application made the call, on the monotonic clock. */
+  readonly since: number;
+  /** The callbacks that enclosed the call. */
+  readonly scopes: readonly { readonly isRunning: boolean; readonly signal: AbortSignal }[];
 }
 
 /** The parsed option `exitOnStuckWork`. */

@@ -50,6 +50,7 @@ export const BREAKS: readonly Break[] = [
   { step: 'Stuck work in a worker thread ends it by an uncaught error.' },
 
   // Shutdown
+  { step: 'If your signal handler exits the process, await `close()` first.' },
 
   // The redlock adapter
   { step: 'Release locks of redlock before `quit()`.' },

@@ -2,10 +2,11 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { WaitKind } from '../../protocol/waits.ts';
-import type { Deps } from '../../util/deps.ts';
+import type { CallOrigin, Deps } from '../../util/deps.ts';
 import type { LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
+import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { Held, Hold } from './held.ts';
 import type { Message } from '../../util/message.ts';
 
@@ -27,14 +28,13 @@ class CallContext {
 }
 
 /** A call in this process that wants a lock. */
-export interface Caller {
+export interface Caller extends CallOrigin {
   /** The caller's metadata, encoded as in the record; see `protocol/metadata`. */
   readonly data: string | undefined;
   /** The number of semaphore permits that the caller wants. */
   readonly weight?: number | undefined;
   /** Whether the same `lockAll()` call already holds a lock. Under overload, it then goes before new calls. */
   readonly isFollowUp: boolean;
-  readonly since: number;
   /** When the call times out, on the monotonic clock. In a burst, releases wait for a call that is due soon. */
   readonly dueAt: number | undefined;
   /** Whether the call has neither a timeout nor a signal. */
@@ -63,6 +63,7 @@ export function currentCaller(
     weight,
     isFollowUp,
     since: clock.now(),
+    scopes: WorkScope.enclosing(),
     dueAt,
     isUnlimited,
     context,

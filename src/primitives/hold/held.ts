@@ -344,6 +344,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     await this.release();
   }
 
+  stop(reason: LeaseholdError): void {
+    void this.close(reason);
+  }
+
   reportReleased(confirmed: boolean): void {
     const { observe, name: lock, id: attempt } = this.#entry;
     const event = this.#entry.withServer({
@@ -425,6 +429,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#cancelExpiry();
     this.#expireInContext = undefined;
     this.#state = state;
+    this.#entry.deps.openCalls?.delete(this);
     this.#request?.unlink();
     this.#notifyEnd();
   }

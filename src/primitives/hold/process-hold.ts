@@ -96,6 +96,10 @@ export abstract class ProcessHold {
     if (before) this.holds.delete(before);
     const hold = new Hold(this, owner);
     this.holds.set(hold, caller.data);
+    // A downgrade continues the call that got the write lock.
+    const since = how === 'downgraded' ? before?.acquiredAt : undefined;
+    const origin = since === undefined ? caller : { since, scopes: caller.scopes };
+    this.deps.openCalls?.add(hold, origin, since ?? hold.acquiredAt);
     this.publishMetadata();
     // Emit the `released` event only after the new `Hold` is registered, because a listener may request the lock
     // immediately.

@@ -110,7 +110,13 @@ class PendingCall {
           (held) => this.#onGranted(held),
           (error) => this.#onError(error),
         );
-    if (!this.#isSettled) this.#unregister = registerWait(this.#request.what);
+    if (this.#isSettled) return;
+    this.#unregister = registerWait(this.#request.what);
+    this.#backend.deps.openCalls?.add(this, this.#caller, this.#caller.since);
+  }
+
+  stop(reason: LeaseholdError): void {
+    this.#giveUp(reason);
   }
 
   get #remainingMs(): number {
@@ -199,6 +205,7 @@ class PendingCall {
     this.#deadlockWatch?.stop();
     this.#stopListening?.();
     this.#unregister?.();
+    this.#backend.deps.openCalls?.delete(this);
   }
 }
 

@@ -36,7 +36,8 @@ export async function tryOnce(
   data: string | undefined,
   onAttempt: (attempt: Attempt) => void,
 ): Promise<Grant | undefined> {
-  const session = await target.context.sessions.current(signal, { failsFast: true });
+  const isPolling = target.spec.isExpiring ?? false;
+  const session = await target.context.sessions.current(signal, { failsFast: true, isPolling });
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
   onAttempt(attempt);

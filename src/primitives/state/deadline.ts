@@ -1,6 +1,8 @@
 import type { Clock } from '../../util/clock.ts';
+import type { Deps } from '../../util/deps.ts';
 import { secondsHintSuffix, limitOf, type Duration } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
+import { WorkScope } from '../../callbacks/work-scope.ts';
 import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
 /** How long a call waits. */
@@ -11,7 +13,7 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface WaitSubject {
+export interface WaitSubject extends Pick<Deps, 'openCalls'> {
   readonly clock: Clock;
   /** Describes the object in error messages, such as `counter orders`. */
   readonly what: string;
@@ -30,7 +32,10 @@ export class Deadline {
   readonly #end: () => void;
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` if `timeout` is not a valid duration */
-  constructor({ clock, what, errorSince }: WaitSubject, { timeout, signal }: WaitOptions) {
+  constructor(
+    { clock, openCalls, what, errorSince }: WaitSubject,
+    { timeout, signal }: WaitOptions,
+  ) {
     const since = clock.now();
     const limit = limitOf(timeout);
     this.urgentAt = since + (limit ?? Infinity) / 2;
@@ -49,7 +54,10 @@ export class Deadline {
             this.giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
           });
     addSharedListener(signal, onAbort);
+    const call = { stop: (reason: LeaseholdError) => this.giveUp(reason) };
+    openCalls?.add(call, { since, scopes: WorkScope.enclosing() }, since);
     this.#end = () => {
+      openCalls?.delete(call);
       cancel?.();
       removeSharedListener(signal, onAbort);
     };

@@ -207,6 +207,7 @@ export class StateCell<State, Operation, Result> {
   get subject(): WaitSubject {
     return {
       clock: this.#context.deps.clock,
+      openCalls: this.#context.deps.openCalls,
       what: `${this.#kind.name} ${this.name.original}`,
       errorSince: (moment) => recentErrorOf(this.#context, this.name.lease, moment),
     };

@@ -150,8 +150,10 @@ it.each(['none', 'a kill', 'an outage'])(
       await cluster.advance('7s');
     }
     if (fault === 'an outage') for (const replica of replicas) cutOff(replica, 20_000);
+    // Processes notice the end of an outage up to 3 s apart.
+    const workMs = fault === 'an outage' ? 4_000 : 1_000;
     const ticks = replicas.map((replica) =>
-      outcomeOf(redlockOf(replica, ONCE).using(['x'], 5_000, () => pause(clock, 2_000))),
+      outcomeOf(redlockOf(replica, ONCE).using(['x'], 5_000, () => pause(clock, workMs))),
     );
     const outcomes = await cluster.settled(Promise.all(ticks));
     expect(outcomes.toSorted()).toEqual(['acquired', 'busy', 'busy']);

@@ -145,6 +145,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     close: ['fails'],
     serve: 'internal',
     closeBy: 'internal',
+    drain: 'internal',
     expiringLocks: 'internal',
     serverNow: 'internal',
     skipRecovery: 'internal',
