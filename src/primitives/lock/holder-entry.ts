@@ -198,10 +198,14 @@ export class HolderEntry extends ProcessHold {
 
   async release(rejoin?: Rejoin): Promise<boolean> {
     if (this.#hasEnded()) return true;
+    if (this.#outlivesClient) {
+      this.#end();
+      this.#grant.attempt.leave();
+      return false;
+    }
     this.#end();
     const { attempt } = this.#grant;
     attempt.leave();
-    if (this.#outlivesClient) return false;
     const send = (): Promise<boolean> => release(this.#target, attempt, { rejoin });
     const start = (): Promise<boolean> => this.#target.releases?.add(attempt.id, send) ?? send();
     const { leaves, postponedReleases } = this.#target.context;

@@ -13,8 +13,9 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface WaitSubject extends Pick<Deps, 'openCalls'> {
+export interface WaitSubject {
   readonly clock: Clock;
+  readonly openCalls?: Deps['openCalls'];
   /** Describes the object in error messages, such as `counter orders`. */
   readonly what: string;
   /** The last API error since `moment`, if any. */

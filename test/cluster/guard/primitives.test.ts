@@ -1,4 +1,5 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import type { Duration } from '../../../src/index.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
@@ -10,6 +11,7 @@ import { recordIn } from '../../../src/protocol/record.ts';
 import { primitives } from '../../integration/across-primitives/primitives.ts';
 import { client, readLease } from '../../../harness/cluster/helpers.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
+import { LONG_TTL } from '../../../harness/util/durations.ts';
 
 /** Runs the tests of all primitives under the guard, with each process in its own Pod. */
 
@@ -59,4 +61,16 @@ test("a holder's patch of its entry passes after another grant, and fails after 
   expect(await send(holder.text, extended)).toMatchObject({ kind: 'refused', status: 422 });
   await held.release();
   expect(await send(extended, holder.text)).toMatchObject({ kind: 'refused', status: 422 });
+});
+
+test('a lock of the redlock adapter stores a longer extension', async () => {
+  const { cluster, namespace } = guarded;
+  const { kubeconfig } = await guarded.pod('extending');
+  const { leasehold } = await client(cluster, namespace, { kubeconfig, ttl: LONG_TTL });
+  const redlock = new Redlock(leasehold);
+  const lock = await (await redlock.acquire(['extended'], 600_000)).extend(1_800_000);
+  const record = recordIn(await readLease(cluster, namespace, 'extended'));
+  expect(record?.holders).toMatchObject([{ lockDelay: 1_800 }]);
+  await lock.release();
+  await redlock.quit();
 });

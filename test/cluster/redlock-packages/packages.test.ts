@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CLEAR, FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { startRedis } from '../../../harness/databases/redis.ts';
 import { findPackages } from '../../../harness/packages/packages.ts';
@@ -15,6 +15,7 @@ const REPLICA = join(import.meta.dirname, 'replica.ts');
 const OUTAGE_MS = 20_000;
 /** Longer than the duration of the packages' locks. */
 const AFTER_KILL_MS = 6_000;
+const START_TIMEOUT_MS = 300_000;
 /** The requests or edits of each scenario. */
 const COUNT = 10;
 
@@ -52,6 +53,9 @@ async function play(application: string, store: string, scenario: Scenario): Pro
       await program.killAll();
       proxy.close();
     });
+    // A busy machine can take minutes to load the packages.
+    const isReady = (): boolean => program.output.includes('listens on');
+    await vi.waitUntil(() => isReady() || program.child.exitCode !== null, START_TIMEOUT_MS);
     const [, port = ''] = await program.printed(/listens on (\d+)/);
     expect(program.output.includes('uses leasehold')).toBe(!isRedis);
     return { program, port, proxy };
@@ -181,12 +185,16 @@ describe.each([
   ['directus', REQUESTS],
   ['hocuspocus', EDITS],
 ])('on leasehold, %s keeps all that it keeps on Redis', (application, scenarios) => {
-  test.each(Object.entries(scenarios))('in %s', async (_, scenario) => {
-    const [onRedis, onLeasehold] = await Promise.all([
-      play(application, 'redis', scenario),
-      play(application, 'leasehold', scenario),
-    ]);
-    expect(onRedis).toBeGreaterThan(0);
-    expect(onLeasehold).toBeGreaterThanOrEqual(onRedis);
-  });
+  test.each(Object.entries(scenarios))(
+    'in %s',
+    { timeout: 2 * START_TIMEOUT_MS },
+    async (_, scenario) => {
+      const [onRedis, onLeasehold] = await Promise.all([
+        play(application, 'redis', scenario),
+        play(application, 'leasehold', scenario),
+      ]);
+      expect(onRedis).toBeGreaterThan(0);
+      expect(onLeasehold).toBeGreaterThanOrEqual(onRedis);
+    },
+  );
 });

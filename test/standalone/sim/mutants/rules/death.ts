@@ -141,6 +141,14 @@ export const death: Rules = {
     replace: 'true',
     shownBy: { test: 'test/standalone/adapters/redlock-faults.test.ts' },
   },
+  'close-frees-expiring-lock': {
+    rule: 'A client that is closed by a call leaves these entries',
+    without: 'The next holder starts while work under a lock of the redlock adapter still runs.',
+    file: 'src/primitives/lock/holder-entry.ts',
+    find: 'this.#outlivesClient = true;',
+    replace: '',
+    shownBy: { test: 'test/standalone/adapters/redlock-faults.test.ts' },
+  },
   'extended-delay-ignored': {
     rule: "The entry's lock-delay is the larger of its two delays",
     without: 'A longer extension protects only for the first duration.',
