@@ -53,8 +53,14 @@ export const BREAKS: readonly Break[] = [
   { step: 'If your signal handler exits the process, await `close()` first.' },
 
   // The redlock adapter
-  { step: 'Release locks of redlock before `quit()`.' },
-  { step: 'Expect calls of redlock to wait, and to name their cause.' },
+  {
+    step: 'Release locks of redlock before `quit()`.',
+    compare: [{ programs: /^redlock\.acquire .*close/, facts: / sends (DELETE|PUT) / }],
+  },
+  {
+    step: 'Expect calls of redlock to wait, and to name their cause.',
+    compare: [{ programs: /redlock/, facts: ALL_BUT_VIOLATIONS }],
+  },
 
   // Jobs
   { step: '`trigger({ tick })` refuses a tick that has succeeded.' },
