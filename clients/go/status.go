@@ -18,6 +18,18 @@ type Status struct {
 	Waiting int           `json:"waiting"`
 	Holders []StatusEntry `json:"holders"`
 	Queue   []StatusEntry `json:"queue"`
+	// UnfinishedTicks has up to 32 ticks of a job from the last 35 days, the latest
+	// first. The fake lists none.
+	UnfinishedTicks []UnfinishedTick `json:"unfinishedTicks"`
+	// ForgottenTicks is a lower bound for the ticks that have left that list without a success.
+	ForgottenTicks int `json:"forgottenTicks"`
+}
+
+// UnfinishedTick is a tick that was missed, or whose latest run is incomplete.
+type UnfinishedTick struct {
+	Tick time.Time `json:"tick"`
+	// Outcome is "missed", "failed", "timed-out", "stopped" or "lost".
+	Outcome string `json:"outcome"`
 }
 
 // StatusEntry is a holder or a waiter. Unknown fields have their zero value.

@@ -23,7 +23,7 @@ from ._event import Event
 from ._held import Held, Run
 from ._job import Job, RunResult
 from ._lock import Lock, ReadWriteLock
-from ._status import Metadata, Participant, Status
+from ._status import JobStatus, Metadata, Participant, Status, UnfinishedTick
 from ._time import Duration
 
 __all__ = [
@@ -35,6 +35,7 @@ __all__ = [
     "Held",
     "InvalidArgument",
     "Job",
+    "JobStatus",
     "LeaderReturned",
     "LeaseholdError",
     "Lock",
@@ -48,6 +49,7 @@ __all__ = [
     "RunResult",
     "Status",
     "Unavailable",
+    "UnfinishedTick",
     "current",
     "current_run",
     "lock",

@@ -11,7 +11,7 @@ from ._errors import LockTimeout
 from ._held import Run
 from ._resource import Resource, acquire, acquire_async
 from ._scope import Owner
-from ._status import Status, parse_status
+from ._status import JobStatus, parse_job_status
 from ._threads import in_thread
 
 if TYPE_CHECKING:
@@ -64,10 +64,10 @@ class Job:
         async with Owner(run):
             return RunResult(run.tick, reject_deferred(await work(run)))
 
-    def status(self) -> Status:
-        return parse_status(self._resource.status())
+    def status(self) -> JobStatus:
+        return parse_job_status(self._resource.status())
 
-    async def status_async(self) -> Status:
+    async def status_async(self) -> JobStatus:
         return await in_thread(self.status)
 
     @overload

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Mapping, Union
+from typing import Literal, Mapping, Union
 
 from ._http import Json
 from ._time import parse_timestamp
@@ -42,6 +42,35 @@ class Status:
     """The first 100 waiters, in the order of their grants."""
     permits: int | None
     """The limit of a semaphore that is in use."""
+
+
+@dataclass(frozen=True)
+class UnfinishedTick:
+    """A tick of a job that was missed, or whose latest run is incomplete."""
+
+    tick: datetime
+    outcome: Literal["missed", "failed", "timed-out", "stopped", "lost"]
+
+
+@dataclass(frozen=True)
+class JobStatus(Status):
+    """The status of a job. The fake lists no unfinished ticks."""
+
+    unfinished_ticks: tuple[UnfinishedTick, ...]
+    """Up to 32 ticks of the last 35 days, the latest first."""
+    forgotten_ticks: int
+    """At least this many ticks have left that list without a success."""
+
+
+def parse_job_status(body: Json) -> JobStatus:
+    return JobStatus(
+        **vars(parse_status(body)),
+        unfinished_ticks=tuple(
+            UnfinishedTick(parse_timestamp(entry["tick"]), entry["outcome"])
+            for entry in body.get("unfinishedTicks", ())
+        ),
+        forgotten_ticks=body.get("forgottenTicks", 0),
+    )
 
 
 def parse_status(body: Json) -> Status:

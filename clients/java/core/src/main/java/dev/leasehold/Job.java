@@ -44,6 +44,11 @@ public final class Job {
         return true;
     }
 
+    /** Returns whether the job is running, and its unfinished ticks. */
+    public JobStatus status() throws InterruptedException {
+        return acquirer.sidecar.jobStatus(resource);
+    }
+
     /** Sets the shortest time between the starts of two runs. It must be shorter than the time between ticks. */
     public Job withAtLeast(Duration atLeast) {
         Durations.requireBetween("atLeast", atLeast, Duration.ZERO, Durations.MAX);

@@ -149,6 +149,10 @@ final class Sidecar {
         return sendTwice(new Request(Operation.STATUS, resource, null, Map.of(), REQUEST_TIMEOUT), Status::parse);
     }
 
+    JobStatus jobStatus(Resource resource) throws InterruptedException {
+        return sendTwice(new Request(Operation.STATUS, resource, null, Map.of(), REQUEST_TIMEOUT), JobStatus::parse);
+    }
+
     int requestRelease(Resource resource, String reason) throws InterruptedException {
         Map<String, String> parameters = reason.isEmpty() ? Map.of() : Map.of("reason", reason);
         Request request = new Request(Operation.REQUEST_RELEASE, resource, null, parameters, REQUEST_TIMEOUT);
