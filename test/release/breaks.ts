@@ -64,7 +64,10 @@ export const BREAKS: readonly Break[] = [
 
   // Jobs
   { step: '`trigger({ tick })` refuses a tick that has succeeded.' },
-  { step: 'Work that overruns `atMost` keeps its run.' },
+  {
+    step: 'Work that overruns `atMost` keeps its run.',
+    compare: [{ programs: /^job\.run (with retries )?never ends, /, facts: ALL_BUT_VIOLATIONS }],
+  },
   { step: 'One replica reports a tick that a run blocks.' },
 
   // Semaphores

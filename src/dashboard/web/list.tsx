@@ -298,7 +298,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
       </span>
       <span role="cell" class="waiting">
         {waiting > 0 && `${numberText(waiting)} waiting`}
-        {nextRun !== undefined && state !== 'late' && <NextRun at={nextRun} />}
+        {nextRun !== undefined && !['late', 'overrun'].includes(state) && <NextRun at={nextRun} />}
       </span>
     </div>
   );

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import type { JobOptions } from '../../../src/index.ts';
+import { must } from '../support/world/helpers.ts';
 import { RestoredWorld } from './fixture.ts';
 
 const DAILY = { every: '24h', atMost: '1h' } as const;
+const HOURLY = { every: '1h', atMost: '10s' } as const;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
@@ -92,4 +94,35 @@ it('the successor of a stored run waits for its crash delay', async () => {
   expect(ticks).toEqual([]);
   await world.time.advance(1_500);
   expect(ticks).not.toEqual([]);
+});
+
+it('stored unfinished ticks stay listed until they have succeeded', async () => {
+  const world = await RestoredWorld.open('unfinished-ticks');
+  const job = world.client.job('listed', { every: '1m', atMost: '10s' });
+  const { unfinishedTicks, forgottenTicks } = await world.settled(job.status());
+  expect([unfinishedTicks.length, forgottenTicks]).toEqual([32, 13]);
+  const { tick } = must(unfinishedTicks[0]);
+  void job.run(() => undefined);
+  await world.settled(job.trigger({ tick }));
+  await world.time.advance(1_000);
+  expect((await world.settled(job.status())).unfinishedTicks).toEqual(unfinishedTicks.slice(1));
+});
+
+it('a stored run that was left to a retry is reported if none comes', async () => {
+  const world = await RestoredWorld.open('unfinished-ticks');
+  const { client, events } = world;
+  void client.job('left', { every: '1h', atMost: '10m' }).run(() => undefined);
+  await world.time.advance(120_000);
+  expect(events).toContainEqual(
+    expect.objectContaining({ type: 'run-failed', outcome: 'stopped' }),
+  );
+});
+
+it('a stored kept run ends with its process, and a stored conditional repeat runs', async () => {
+  const world = await RestoredWorld.open('unfinished-ticks');
+  const ticks = [ticksOf(world, 'kept', HOURLY), ticksOf(world, 'requested', HOURLY)];
+  await world.time.advance(HOUR_MS);
+  expect(ticks).toEqual([['01T02:00'], ['31T23:00', '01T02:00']]);
+  const { unfinishedTicks } = await world.settled(world.client.job('kept', HOURLY).status());
+  expect(unfinishedTicks).toEqual([{ tick: '2026-01-01T01:00:00.000Z', outcome: 'lost' }]);
 });

@@ -168,7 +168,7 @@ export const schedules: Rules = {
     file: 'src/protocol/unfinished-ticks.ts',
     find: 'checkpoint = firstCheckpoint(job) } = job;',
     replace: '} = job; const checkpoint = firstCheckpoint(job);',
-    shownBy: { test: 'test/standalone/schedules/unfinished-ticks.test.ts' },
+    shownBy: { scenario: 'tick-fates', seeds: [1, 10], breaks: ['tick-fate'] },
   },
   'rewind-drops-the-run': {
     rule: 'keeps a `run` in progress',
