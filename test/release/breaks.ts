@@ -71,8 +71,16 @@ export const BREAKS: readonly Break[] = [
   { step: 'One replica reports a tick that a run blocks.' },
 
   // Semaphores
-  { step: 'Different numbers of permits share a semaphore.' },
-  { step: 'A pause stops all callers.' },
+  {
+    step: 'Different numbers of permits share a semaphore.',
+    compare: [{ programs: /^methods: a semaphore with another limit$/, facts: ALL_BUT_VIOLATIONS }],
+  },
+  {
+    step: 'A pause stops all callers.',
+    compare: [
+      { programs: /^methods: a paused semaphore with another limit$/, facts: ALL_BUT_VIOLATIONS },
+    ],
+  },
 
   // The sidecar and its clients
   { step: 'A Python leader must not return without a check of its term.' },

@@ -57,15 +57,19 @@ describe.each<[string, Limit]>([
     expect(granted).toEqual(['a0', 'b3', 'a1', 'b4', 'a2', 'b5']);
   });
 
-  it('serves a call within a second, beside a backlog of 1,000 in another process', async () => {
-    const { world, time, a, b } = new World();
-    for (let call = 0; call < 1_000; call += 1)
-      limit(a)
-        .run(() => sleep(world, 50))
-        .catch(() => undefined);
-    await time.advance(2_000);
-    expect((await world.timed(limit(b).acquire())).took).toBeLessThan(1_000);
-  });
+  it(
+    'serves a call within a second, beside a backlog of 1,000 in another process',
+    { tags: 'long' },
+    async () => {
+      const { world, time, a, b } = new World();
+      for (let call = 0; call < 1_000; call += 1)
+        limit(a)
+          .run(() => sleep(world, 50))
+          .catch(() => undefined);
+      await time.advance(2_000);
+      expect((await world.timed(limit(b).acquire())).took).toBeLessThan(1_000);
+    },
+  );
 });
 
 it.each<[string, Limit]>([

@@ -93,47 +93,54 @@ describe('the limit for each tenant', () => {
   });
 });
 
-describe.each([100, 6_000, 4 * TTL_MS])('the rate limit with an interval of %i ms', (interval) => {
-  const faults: Record<string, (holder: TestProcess, all: TestProcess[]) => unknown> = {
-    'without a fault': () => undefined,
-    'after a kill': (holder) => holder.crash(),
-    'in a shutdown': (holder) => cluster.settled(holder.leasehold.close()),
-    'when its holder is cut off': (holder) => disconnect([holder]),
-    'in an outage': (_, all) => disconnect(all),
-  };
+describe.each([100, 6_000, 4 * TTL_MS])(
+  'the rate limit with an interval of %i ms',
+  { tags: 'long' },
+  (interval) => {
+    const faults: Record<string, (holder: TestProcess, all: TestProcess[]) => unknown> = {
+      'without a fault': () => undefined,
+      'after a kill': (holder) => holder.crash(),
+      'in a shutdown': (holder) => cluster.settled(holder.leasehold.close()),
+      'when its holder is cut off': (holder) => disconnect([holder]),
+      'in an outage': (_, all) => disconnect(all),
+    };
 
-  async function disconnect(processes: readonly TestProcess[]): Promise<void> {
-    for (const process of processes) process.disconnect();
-    await cluster.advance(TTL_MS + 5_000);
-    for (const process of processes) process.reconnect();
-  }
-
-  it.each(Object.entries(faults))('holds %s', async (_, fault) => {
-    const code = codeBlockWith(PAGE, 'waitForTurn').replace('= 100', `= ${String(interval)}`);
-    const starts: number[] = [];
-    let holder: TestProcess | undefined;
-    const processes = ['a', 'b', 'c'].map((name) => cluster.process(name));
-    for (const process of processes) {
-      const { leasehold } = process;
-      const setTimeout = async (ms: number, _: null, { signal }: { signal: AbortSignal }) => {
-        holder = process;
-        await pause(leasehold.clock, ms, signal);
-        signal.throwIfAborted();
-      };
-      const turn = evaluate(code, 'waitForTurn', { leasehold, setTimeout }) as () => Promise<void>;
-      for (let call = 0; call < 10; call += 1) {
-        turn().then(
-          () => starts.push(leasehold.clock.wall()),
-          () => undefined,
-        );
-      }
+    async function disconnect(processes: readonly TestProcess[]): Promise<void> {
+      for (const process of processes) process.disconnect();
+      await cluster.advance(TTL_MS + 5_000);
+      for (const process of processes) process.reconnect();
     }
-    await cluster.advance(3.1 * interval);
-    expect(starts).toHaveLength(3);
-    await fault(must(holder), processes);
-    await cluster.advance(2 * TTL_MS + 20 * interval);
-    expect(starts.length).toBeGreaterThanOrEqual(20);
-    const gaps = starts.slice(1).map((start, index) => start - must(starts[index]));
-    expect(Math.min(...gaps)).toBeGreaterThanOrEqual(interval);
-  });
-});
+
+    it.each(Object.entries(faults))('holds %s', async (_, fault) => {
+      const code = codeBlockWith(PAGE, 'waitForTurn').replace('= 100', `= ${String(interval)}`);
+      const starts: number[] = [];
+      let holder: TestProcess | undefined;
+      const processes = ['a', 'b', 'c'].map((name) => cluster.process(name));
+      for (const process of processes) {
+        const { leasehold } = process;
+        const setTimeout = async (ms: number, _: null, { signal }: { signal: AbortSignal }) => {
+          holder = process;
+          await pause(leasehold.clock, ms, signal);
+          signal.throwIfAborted();
+        };
+        const turn = evaluate(code, 'waitForTurn', {
+          leasehold,
+          setTimeout,
+        }) as () => Promise<void>;
+        for (let call = 0; call < 10; call += 1) {
+          turn().then(
+            () => starts.push(leasehold.clock.wall()),
+            () => undefined,
+          );
+        }
+      }
+      await cluster.advance(3.1 * interval);
+      expect(starts).toHaveLength(3);
+      await fault(must(holder), processes);
+      await cluster.advance(2 * TTL_MS + 20 * interval);
+      expect(starts.length).toBeGreaterThanOrEqual(20);
+      const gaps = starts.slice(1).map((start, index) => start - must(starts[index]));
+      expect(Math.min(...gaps)).toBeGreaterThanOrEqual(interval);
+    });
+  },
+);
