@@ -42,7 +42,9 @@ async function checkReleased(): Promise<boolean[]> {
   await extract(RELEASE.commit, root);
   const passed = await checkPackages(`the tests of the package of ${RELEASE.version}`, root);
   for (const language of languages) await buildDriver(language, drivers, root);
-  return [...passed, await runScenarios(['scenarios.test.ts'], { LEASEHOLD_DRIVERS: drivers })];
+  // The released fakes imitate the released sidecar, and never talk to this one.
+  const clients = ['scenarios.test.ts', '-t', String.raw`^(\w+ ){1,2}client\b`];
+  return [...passed, await runScenarios(clients, { LEASEHOLD_DRIVERS: drivers })];
 }
 
 async function checkPackages(title: string, root?: string): Promise<boolean[]> {
