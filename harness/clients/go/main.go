@@ -47,6 +47,8 @@ var (
 	fake    *leaseholdtest.Fake
 	handles sync.Map
 	errWork = errors.New("the work failed")
+	// A scenario decides when a body ends, also after a loss.
+	waitForBody = leasehold.WithWaitForStuckWork()
 )
 
 func main() {
@@ -56,9 +58,9 @@ func main() {
 		return
 	case "fake":
 		fake = leaseholdtest.New()
-		client = fake.Client()
+		client = fake.Client(waitForBody)
 	default:
-		client = must(leasehold.New(leasehold.WithURL(os.Getenv("DRIVER_URL"))))
+		client = must(leasehold.New(leasehold.WithURL(os.Getenv("DRIVER_URL")), waitForBody))
 	}
 	output := log.New(os.Stdout, "", 0)
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {

@@ -100,7 +100,8 @@ public final class Driver {
             }
             case "release" -> handle.hold.get().close();
             case "with" -> lock(arguments).run(wait, hold -> body(handle, hold));
-            case "lead" -> client.election(name).lead(hold -> body(handle, hold));
+            // A scenario decides when the body ends, also after a loss.
+            case "lead" -> client.election(name).withExitOnStuckWork(false).lead(hold -> body(handle, hold));
             case "job" -> {
                 return "ran=" + job(arguments).tryRun(run -> body(handle, run));
             }
