@@ -1,4 +1,5 @@
 # Locks: Leases that name sessions as holders and waiters. docs/operations/guard.md explains each rule.
+# Variables are read through dyn(). Before Kubernetes 1.34, a typed read can crash an API server that is compiling a policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -37,7 +38,7 @@ spec:
         ? 'pod:' + request.userInfo.extra['authentication.kubernetes.io/pod-uid'][0]
         : 'user:' + request.userInfo.username.replace('%', '%25').replace(' ', '%20')
     - name: mark
-      expression: "' principal=' + variables.me + ' '"
+      expression: "' principal=' + dyn(variables).me + ' '"
     - name: update
       expression: request.operation == 'UPDATE'
     - name: write
@@ -48,19 +49,19 @@ spec:
       expression: 'object == null ? {} : object.metadata.?annotations.orValue({})'
     # Counted before any loop: past the cost budget everything would be refused, a release too.
     - name: bounded
-      expression: variables.before.size() <= 160 && variables.after.size() <= 160
+      expression: dyn(variables).before.size() <= 160 && dyn(variables).after.size() <= 160
     # The keys of the annotations that this write removes, adds or changes.
     - name: annotated
       expression: >-
-        !variables.bounded ? [] : variables.before.filter(key, !(key in variables.after))
-        + variables.after.filter(key, !(key in variables.before) || variables.after[key] != variables.before[key])
+        !dyn(variables).bounded ? [] : dyn(variables).before.filter(key, !(key in dyn(variables).after))
+        + dyn(variables).after.filter(key, !(key in dyn(variables).before) || dyn(variables).after[key] != dyn(variables).before[key])
     # Only leasehold's own keys: a mutating webhook may change others in any write.
     - name: removed
-      expression: "variables.annotated.filter(key, !(key in variables.after) && key.contains('leasehold.dev/'))"
+      expression: "dyn(variables).annotated.filter(key, !(key in dyn(variables).after) && key.contains('leasehold.dev/'))"
     - name: added
-      expression: "variables.annotated.filter(key, !(key in variables.before) && key.contains('leasehold.dev/'))"
+      expression: "dyn(variables).annotated.filter(key, !(key in dyn(variables).before) && key.contains('leasehold.dev/'))"
     - name: changed
-      expression: "variables.annotated.filter(key, key in variables.before && key in variables.after && key.contains('leasehold.dev/'))"
+      expression: "dyn(variables).annotated.filter(key, key in dyn(variables).before && key in dyn(variables).after && key.contains('leasehold.dev/'))"
     - name: oldLabels
       expression: 'oldObject == null ? {} : oldObject.metadata.?labels.orValue({})'
     - name: newLabels
@@ -68,80 +69,80 @@ spec:
     # The keys of the labels that this update removes, adds or changes.
     - name: labelled
       expression: >-
-        !variables.update || variables.newLabels == variables.oldLabels ? [] : variables.oldLabels.filter(key, !(key in variables.newLabels))
-        + variables.newLabels.filter(key, variables.newLabels[?key] != variables.oldLabels[?key])
+        !dyn(variables).update || dyn(variables).newLabels == dyn(variables).oldLabels ? [] : dyn(variables).oldLabels.filter(key, !(key in dyn(variables).newLabels))
+        + dyn(variables).newLabels.filter(key, dyn(variables).newLabels[?key] != dyn(variables).oldLabels[?key])
     - name: foreign
-      expression: "variables.update ? (variables.labelled + variables.annotated).filter(key, !key.contains('leasehold.dev/')) : []"
+      expression: "dyn(variables).update ? (dyn(variables).labelled + dyn(variables).annotated).filter(key, !key.contains('leasehold.dev/')) : []"
     # Prefixes of the labels and annotations by which controllers select objects to delete. The chart appends guard.protectedKeys.
     - name: protectedKeys
       expression: >-
         ['argocd.argoproj.io/', 'app.kubernetes.io/instance', 'applyset.kubernetes.io/', 'kapp.k14s.io/',
         'cleanup.kyverno.io/', 'janitor/', 'k8s-ttl-controller.twin.sh/']
     - name: protected
-      expression: variables.foreign.filter(key, variables.protectedKeys.exists(prefix, key.startsWith(prefix)))
+      expression: dyn(variables).foreign.filter(key, dyn(variables).protectedKeys.exists(prefix, key.startsWith(prefix)))
     # The annotations that newcomers set when they join. They count towards no limit of keys or entries.
     - name: arrivalMarks
       expression: >-
         ['leasehold-arrival-0', 'leasehold-arrival-1', 'leasehold-arrival-2', 'leasehold-arrival-3',
-        'leasehold-arrival-4', 'leasehold-arrival-5', 'leasehold-arrival-6', 'leasehold-arrival-7'].filter(key, key in variables.after)
+        'leasehold-arrival-4', 'leasehold-arrival-5', 'leasehold-arrival-6', 'leasehold-arrival-7'].filter(key, key in dyn(variables).after)
     # Foreign keys stay as long as the lock, so they must leave room for the queue. Only growth is rejected.
     - name: oversized
       expression: >-
-        variables.labelled.filter(key, !key.contains('leasehold.dev/') && !(key in variables.oldLabels)
-        && variables.newLabels.filter(other, !other.contains('leasehold.dev/')).size() > 32)
-        + variables.annotated.filter(key, !key.contains('leasehold.dev/') && key in variables.after && (variables.after[key].size() > 1024
-        || (!(key in variables.before) && !(key in variables.arrivalMarks)
-        && variables.after.filter(other, !other.contains('leasehold.dev/')).size() - variables.arrivalMarks.size() > 16)))
+        dyn(variables).labelled.filter(key, !key.contains('leasehold.dev/') && !(key in dyn(variables).oldLabels)
+        && dyn(variables).newLabels.filter(other, !other.contains('leasehold.dev/')).size() > 32)
+        + dyn(variables).annotated.filter(key, !key.contains('leasehold.dev/') && key in dyn(variables).after && (dyn(variables).after[key].size() > 1024
+        || (!(key in dyn(variables).before) && !(key in dyn(variables).arrivalMarks)
+        && dyn(variables).after.filter(other, !other.contains('leasehold.dev/')).size() - dyn(variables).arrivalMarks.size() > 16)))
     - name: holdersBefore
-      expression: "variables.bounded ? variables.before.filter(key, key.startsWith('holder.leasehold.dev/')) : []"
+      expression: "dyn(variables).bounded ? dyn(variables).before.filter(key, key.startsWith('holder.leasehold.dev/')) : []"
     - name: holdersAfter
-      expression: "variables.bounded ? variables.after.filter(key, key.startsWith('holder.leasehold.dev/')) : []"
+      expression: "dyn(variables).bounded ? dyn(variables).after.filter(key, key.startsWith('holder.leasehold.dev/')) : []"
     - name: queueAfter
-      expression: "variables.bounded ? variables.after.filter(key, key.startsWith('queue.leasehold.dev/')) : []"
+      expression: "dyn(variables).bounded ? dyn(variables).after.filter(key, key.startsWith('queue.leasehold.dev/')) : []"
     - name: holdersAdded
-      expression: "variables.added.filter(key, key.startsWith('holder.leasehold.dev/'))"
+      expression: "dyn(variables).added.filter(key, key.startsWith('holder.leasehold.dev/'))"
     # Moved from the queue, or there at once, without having waited.
     - name: granted
-      expression: "variables.holdersAdded.filter(key, ('queue.leasehold.dev/' + key.substring(21)) in variables.removed)"
+      expression: "dyn(variables).holdersAdded.filter(key, ('queue.leasehold.dev/' + key.substring(21)) in dyn(variables).removed)"
     - name: entered
-      expression: 'variables.holdersAdded.filter(key, !(key in variables.granted))'
+      expression: 'dyn(variables).holdersAdded.filter(key, !(key in dyn(variables).granted))'
     # The entries of Pod locks that this write adds to the lock. Such an entry has the field pod=, and no principal.
     - name: podsAdded
       expression: >-
-        (variables.added + variables.changed).filter(key, (key.startsWith('queue.leasehold.dev/') || key in variables.entered)
-        && variables.after[key].contains(' pod='))
+        (dyn(variables).added + dyn(variables).changed).filter(key, (key.startsWith('queue.leasehold.dev/') || key in dyn(variables).entered)
+        && dyn(variables).after[key].contains(' pod='))
     # Of others: holders that are taken out, and waiters that are, other than as what they hold by.
     - name: taken
       expression: >-
-        variables.removed.filter(key, key.startsWith('holder.leasehold.dev/')
-        && !(' ' + variables.before[key] + ' ').contains(variables.mark))
+        dyn(variables).removed.filter(key, key.startsWith('holder.leasehold.dev/')
+        && !(' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark))
     - name: dropped
       expression: >-
-        variables.removed.filter(key, key.startsWith('queue.leasehold.dev/')
-        && variables.before[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))
-        != variables.after[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
+        dyn(variables).removed.filter(key, key.startsWith('queue.leasehold.dev/')
+        && dyn(variables).before[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))
+        != dyn(variables).after[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
         .filter(field, field.startsWith('uid=') || field.startsWith('principal='))
-        && !(' ' + variables.before[key] + ' ').contains(variables.mark))
+        && !(' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark))
     - name: downgraded
       expression: >-
-        variables.changed.filter(key, key.startsWith('holder.leasehold.dev/') && 'mode=exclusive' in variables.before[key].split(' ')
-        && 'mode=shared' in variables.after[key].split(' '))
+        dyn(variables).changed.filter(key, key.startsWith('holder.leasehold.dev/') && 'mode=exclusive' in dyn(variables).before[key].split(' ')
+        && 'mode=shared' in dyn(variables).after[key].split(' '))
     - name: holds
-      expression: "variables.holdersBefore.exists(key, (' ' + variables.before[key] + ' ').contains(variables.mark))"
+      expression: "dyn(variables).holdersBefore.exists(key, (' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark))"
     # The fencing token of the requester, if it is the only and exclusive holder, and releases the lock by this write.
     - name: handedOver
       expression: >-
-        variables.holdersBefore.filter(key, variables.holds && variables.holdersBefore.size() == 1 && key in variables.removed)
-        .map(key, ' ' + variables.before[key] + ' ')
+        dyn(variables).holdersBefore.filter(key, dyn(variables).holds && dyn(variables).holdersBefore.size() == 1 && key in dyn(variables).removed)
+        .map(key, ' ' + dyn(variables).before[key] + ' ')
         .filter(text, text.contains(' mode=exclusive ') && text.matches(' fence=[0-9]{1,19} '))
         .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
     - name: labelsFront
       expression: >-
-        variables.holds && variables.holdersBefore.exists(key, key in variables.removed)
+        dyn(variables).holds && dyn(variables).holdersBefore.exists(key, key in dyn(variables).removed)
         && object.metadata.?labels.orValue({}).filter(key, key.startsWith('front.leasehold.dev/')).size() <= 3
     # Nobody holds: whoever comes settles.
     - name: vacant
-      expression: variables.holdersBefore.size() == 0
+      expression: dyn(variables).holdersBefore.size() == 0
     # The operator has proof of death that is not in the Lease.
     - name: settler
       expression: >-
@@ -150,50 +151,50 @@ spec:
     # If a Pod of a Job enters without queueing: the Job, namespace and mode, which its siblings must also have.
     - name: jobFields
       expression: >-
-        variables.update && variables.entered.size() > 0 && variables.after[variables.entered[0]].contains(' job=')
-        ? [' job=[^ ]+ ', ' name=[^ /]+/', ' mode=[a-z]+ ', ' pod='].map(field, (variables.after[variables.entered[0]] + ' ').find(field)) : ['']
+        dyn(variables).update && dyn(variables).entered.size() > 0 && dyn(variables).after[dyn(variables).entered[0]].contains(' job=')
+        ? [' job=[^ ]+ ', ' name=[^ /]+/', ' mode=[a-z]+ ', ' pod='].map(field, (dyn(variables).after[dyn(variables).entered[0]] + ' ').find(field)) : ['']
     - name: siblings
       expression: >-
-        '' in variables.jobFields ? []
-        : variables.holdersBefore.filter(key, variables.jobFields.all(field, (variables.before[key] + ' ').contains(field)))
+        '' in dyn(variables).jobFields ? []
+        : dyn(variables).holdersBefore.filter(key, dyn(variables).jobFields.all(field, (dyn(variables).before[key] + ' ').contains(field)))
     # The operator adds Pods to a Job that already holds the lock, and lets nobody else hold it.
     - name: joins
       expression: >-
-        variables.siblings.size() > 0 && variables.granted.size() + variables.downgraded.size() == 0 && variables.settler
-        && variables.entered.all(key, variables.jobFields.all(field, (variables.after[key] + ' ').contains(field)))
+        dyn(variables).siblings.size() > 0 && dyn(variables).granted.size() + dyn(variables).downgraded.size() == 0 && dyn(variables).settler
+        && dyn(variables).entered.all(key, dyn(variables).jobFields.all(field, (dyn(variables).after[key] + ' ').contains(field)))
     # Takes others out, or lets somebody hold: each of that has a rule of its own, whoever does it.
     # Whether those who are taken out have ended, leasehold-guard-settle asks their sessions.
     - name: settles
       expression: >-
-        variables.update && (variables.taken + variables.dropped + variables.holdersAdded).size() > 0
+        dyn(variables).update && (dyn(variables).taken + dyn(variables).dropped + dyn(variables).holdersAdded).size() > 0
     # Only adds or removes queue entries of its own.
     - name: waits
       expression: >-
-        variables.update && object.?spec == oldObject.?spec
-        && (variables.added + variables.removed + variables.changed).all(key, key.startsWith('queue.leasehold.dev/'))
-        && (variables.removed + variables.changed).all(key, (' ' + variables.before[key] + ' ').contains(variables.mark))
+        dyn(variables).update && object.?spec == oldObject.?spec
+        && (dyn(variables).added + dyn(variables).removed + dyn(variables).changed).all(key, key.startsWith('queue.leasehold.dev/'))
+        && (dyn(variables).removed + dyn(variables).changed).all(key, (' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark))
     # Asks holders to release it, which changes nothing else.
     - name: asks
       expression: >-
-        variables.update && object.?spec == oldObject.?spec && (variables.removed + variables.changed).size() == 0
-        && variables.added.all(key, key.startsWith('release.leasehold.dev/'))
+        dyn(variables).update && object.?spec == oldObject.?spec && (dyn(variables).removed + dyn(variables).changed).size() == 0
+        && dyn(variables).added.all(key, key.startsWith('release.leasehold.dev/'))
     # How those who hold afterwards do so, where this write lets somebody hold in another way than before.
     - name: company
       expression: >-
-        variables.holdersAdded.size() + variables.downgraded.size() > 0 && !variables.joins
-        ? variables.holdersAfter.map(key, ' ' + variables.after[key] + ' ') : []
+        dyn(variables).holdersAdded.size() + dyn(variables).downgraded.size() > 0 && !dyn(variables).joins
+        ? dyn(variables).holdersAfter.map(key, ' ' + dyn(variables).after[key] + ' ') : []
     - name: permits
       expression: >-
-        variables.company.all(text, text.contains(' mode=permit ') && text.split(' weight=').size() == 2 && text.split(' of=').size() == 2
+        dyn(variables).company.all(text, text.contains(' mode=permit ') && text.split(' weight=').size() == 2 && text.split(' of=').size() == 2
         && text.matches(' weight=[1-9][0-9]{0,6} ') && text.matches(' of=[1-9][0-9]{0,6} '))
     - name: resized
-      expression: "variables.before[?'leasehold.dev/permits'].orValue('')"
+      expression: "dyn(variables).before[?'leasehold.dev/permits'].orValue('')"
     # The lowest limit among the holders: the number that each states, or what that number was resized to.
     - name: limit
       expression: >-
-        variables.company.size() == 0 || !variables.permits ? 0 : [variables.resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=([1-9][0-9]{0,5}|1000000)$')
-        ? [int(variables.resized.split('=')[2]), int(variables.resized.split(' ')[0].substring(6))] : [0, 0]].map(resize,
-        variables.company.map(text, int(text.split(' of=')[1].split(' ')[0])).map(of, of == resize[0] ? resize[1] : of).min())[0]
+        dyn(variables).company.size() == 0 || !dyn(variables).permits ? 0 : [dyn(variables).resized.matches('^limit=([0-9]{1,6}|0[0-9]{6}|1000000) stated=([1-9][0-9]{0,5}|1000000)$')
+        ? [int(dyn(variables).resized.split('=')[2]), int(dyn(variables).resized.split(' ')[0].substring(6))] : [0, 0]].map(resize,
+        dyn(variables).company.map(text, int(text.split(' of=')[1].split(' ')[0])).map(of, of == resize[0] ? resize[1] : of).min())[0]
     # Of this write: the API server stamps the entry of whoever changes spec.renewTime.
     - name: stamps
       expression: >-
@@ -202,86 +203,86 @@ spec:
     # The entry of the writer, which the API server has just dated, if it has added or changed anything.
     - name: written
       expression: >-
-        !variables.update ? [] : object.?spec.?renewTime != oldObject.?spec.?renewTime ? variables.stamps
-        : object.metadata.?managedFields.orValue([]).filter(entry, (variables.added + variables.changed).exists(key,
+        !dyn(variables).update ? [] : object.?spec.?renewTime != oldObject.?spec.?renewTime ? dyn(variables).stamps
+        : object.metadata.?managedFields.orValue([]).filter(entry, (dyn(variables).added + dyn(variables).changed).exists(key,
         entry.?fieldsV1[?'f:metadata'][?'f:annotations'][?('f:' + key)].orValue({'none': {}}) == {}))
     # Entries with a new date, but for that into which the oldest are merged.
     - name: dated
       expression: >-
-        !variables.update ? [] : object.metadata.?managedFields.orValue([]).filter(entry, entry.?manager.orValue('') != 'ancient-changes'
+        !dyn(variables).update ? [] : object.metadata.?managedFields.orValue([]).filter(entry, entry.?manager.orValue('') != 'ancient-changes'
         && !oldObject.metadata.?managedFields.orValue([]).exists(old, old.?manager == entry.?manager
         && old.?operation == entry.?operation && old.?time == entry.?time))
   validations:
-    - expression: variables.bounded
+    - expression: dyn(variables).bounded == true
       reason: Invalid
       message: 'leasehold-guard/size: the Lease of a lock may have at most 160 annotations'
     # leasehold.dev/settles is set by the policy leasehold-guard-mark of deploy/guard-1.36, and only makes the guard check more.
     # A holder that releases the lock labels the front of the queue. These labels only decide who gets watch events.
     - expression: >-
-        variables.labelled.all(key, !key.contains('leasehold.dev/') || key == 'leasehold.dev/settles'
-        || (key.startsWith('front.leasehold.dev/') && variables.labelsFront))
+        dyn(variables).labelled.all(key, !key.contains('leasehold.dev/') || key == 'leasehold.dev/settles'
+        || (key.startsWith('front.leasehold.dev/') && dyn(variables).labelsFront))
       reason: Forbidden
       message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable in the domain leasehold.dev, except for up to 3 labels front.leasehold.dev/* that its holder sets at its release'
     # The changes of a webhook are not recorded in managedFields. So a repeated request, which itself changes nothing, still passes.
     - expression: >-
-        variables.foreign.size() == 0 || (variables.added + variables.removed + variables.changed).size() > 0
+        dyn(variables).foreign.size() == 0 || (dyn(variables).added + dyn(variables).removed + dyn(variables).changed).size() > 0
         || object.?spec != oldObject.?spec || object.metadata.?managedFields == oldObject.metadata.?managedFields
       reason: Forbidden
       messageExpression: >-
-        'leasehold-guard/metadata: changing ' + variables.foreign[0] + ' needs the RBAC verb steal, unless the same write acquires, awaits or releases the lock'
-    - expression: variables.protected.size() == 0
+        'leasehold-guard/metadata: changing ' + dyn(variables).foreign[0] + ' needs the RBAC verb steal, unless the same write acquires, awaits or releases the lock'
+    - expression: dyn(variables).protected.size() == 0
       reason: Forbidden
       messageExpression: >-
-        'leasehold-guard/metadata: changing ' + variables.protected[0] + ' needs the RBAC verb steal, because that key can make a controller delete the Lease; '
+        'leasehold-guard/metadata: changing ' + dyn(variables).protected[0] + ' needs the RBAC verb steal, because that key can make a controller delete the Lease; '
         + 'if a mutating webhook sets it, exempt updates of Leases from that webhook'
-    - expression: variables.oversized.size() == 0
+    - expression: dyn(variables).oversized.size() == 0
       reason: Invalid
       messageExpression: >-
-        'leasehold-guard/size: ' + variables.oversized[0] + ' exceeds the limit of 32 labels, and 16 annotations of 1024 characters, outside the domain leasehold.dev; '
+        'leasehold-guard/size: ' + dyn(variables).oversized[0] + ' exceeds the limit of 32 labels, and 16 annotations of 1024 characters, outside the domain leasehold.dev; '
         + 'if a mutating webhook sets it, exempt Leases from that webhook'
     # Gives the commands that resize a clear message. Later rules reject such a change in all other writes.
     - expression: >-
-        !variables.write || variables.holdersAdded.size() > 0
-        || variables.after[?'leasehold.dev/permits'] == variables.before[?'leasehold.dev/permits']
+        !dyn(variables).write || dyn(variables).holdersAdded.size() > 0
+        || dyn(variables).after[?'leasehold.dev/permits'] == dyn(variables).before[?'leasehold.dev/permits']
       reason: Forbidden
       message: 'leasehold-guard/annotations: resizing, pausing or resuming a lock needs the RBAC verb steal'
     # A finalizer that is already there, as from a controller with the verb steal, must not block the lock.
     - expression: >-
-        !variables.write || (object.metadata.?finalizers.orValue([]).all(name, variables.update && name in oldObject.metadata.?finalizers.orValue([]))
+        !dyn(variables).write || (object.metadata.?finalizers.orValue([]).all(name, dyn(variables).update && name in oldObject.metadata.?finalizers.orValue([]))
         && object.metadata.?ownerReferences.orValue([]) == [])
       reason: Forbidden
       message: 'leasehold-guard/owner: the Lease of a lock must not have ownerReferences or new finalizers'
     - expression: >-
-        !variables.write || (object.spec.?strategy.orValue('') == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647)
+        !dyn(variables).write || (object.spec.?strategy.orValue('') == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647)
       reason: Invalid
       message: 'leasehold-guard/spec: the Lease of a lock must have spec.leaseDurationSeconds 2147483647 and no spec.strategy'
-    - expression: '!variables.write || object.metadata.?managedFields.orValue([]).size() <= 32'
+    - expression: '!dyn(variables).write || object.metadata.?managedFields.orValue([]).size() <= 32'
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields may have at most 32 entries'
     # By them the API server dates who settles. Without any it dates nothing, from then on; and many that are
     # dated ahead would hide the writer's.
     - expression: >-
-        !variables.write || (variables.update
+        !dyn(variables).write || (dyn(variables).update
         ? (object.metadata.?managedFields.orValue([]).size() > 0 || oldObject.metadata.?managedFields.orValue([]).size() == 0)
-        && variables.dated.all(entry, variables.written.exists(own, own.?time == entry.?time))
+        && dyn(variables).dated.all(entry, dyn(variables).written.exists(own, own.?time == entry.?time))
         : object.metadata.?managedFields.orValue([]).size() == 1)
       reason: Invalid
       message: 'leasehold-guard/fields: clients must not set or clear metadata.managedFields'
     # The operator starts the Pod that a holder's entry names, so a forged entry would start a Pod without its lock.
     - expression: >-
-        variables.podsAdded.size() == 0 || (variables.settler && variables.podsAdded.all(key,
-        variables.after[key].contains(' ttl=2147483647 ') && !variables.after[key].contains(' principal=')))
+        dyn(variables).podsAdded.size() == 0 || (dyn(variables).settler && dyn(variables).podsAdded.all(key,
+        dyn(variables).after[key].contains(' ttl=2147483647 ') && !dyn(variables).after[key].contains(' principal=')))
       reason: Forbidden
       message: 'leasehold-guard/pod: adding a Pod as a holder or waiter needs the RBAC verb settle, and its annotation must have ttl=2147483647 and no principal= field'
     # One that clients cannot read would block the lock, and one that they read in another way than the
     # guard would hold beside others. At most 16 fields, as each is compared with all others.
     - expression: >-
-        (variables.added + variables.changed).filter(key, key.startsWith('queue.leasehold.dev/') || key in variables.holdersAdded).all(key,
+        (dyn(variables).added + dyn(variables).changed).filter(key, key.startsWith('queue.leasehold.dev/') || key in dyn(variables).holdersAdded).all(key,
         key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$')
-        && variables.after[key].size() <= (variables.after[key].contains(' pod=') ? 768 : 640)
-        && variables.after[key].matches('^v=1( [a-z]+=[^ ]+)+$') && [variables.after[key].split(' ')].all(fields, fields.size() <= 16
+        && dyn(variables).after[key].size() <= (dyn(variables).after[key].contains(' pod=') ? 768 : 640)
+        && dyn(variables).after[key].matches('^v=1( [a-z]+=[^ ]+)+$') && [dyn(variables).after[key].split(' ')].all(fields, fields.size() <= 16
         && fields.filter(field, field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600|2147483647)|mode=(exclusive|shared|permit))$')).size() == 4
-        && (!('ttl=2147483647' in fields) || variables.after[key].contains(' pod='))
+        && (!('ttl=2147483647' in fields) || dyn(variables).after[key].contains(' pod='))
         && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) || field.matches('^[a-z]+=[0-9]{1,19}$'))
         && [fields.map(field, field.split('=')[0])].all(names, names.all(name, names.exists_one(other, other == name)))
         && (!('mode=permit' in fields) || (fields.filter(field, field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2
@@ -290,162 +291,162 @@ spec:
       reason: Invalid
       message: 'leasehold-guard/entry: a holder or queue annotation must have the fields v=1, session=, uid=, ttl= (at most 3600) and mode= (exclusive, shared or permit), and no duplicate field; mode=permit also needs weight= and of= (1 to 9999999)'
     - expression: >-
-        !variables.update || object.spec.?holderIdentity.orValue('') == oldObject.?spec.?holderIdentity.orValue('')
-        || (variables.holdersAfter.size() == 0 ? object.spec.?holderIdentity.orValue('') == '' : variables.holdersAfter.exists(key,
-        (' ' + variables.after[key] + ' ').contains(' session=' + object.spec.?holderIdentity.orValue('').split(' ')[0] + ' ')))
+        !dyn(variables).update || object.spec.?holderIdentity.orValue('') == oldObject.?spec.?holderIdentity.orValue('')
+        || (dyn(variables).holdersAfter.size() == 0 ? object.spec.?holderIdentity.orValue('') == '' : dyn(variables).holdersAfter.exists(key,
+        (' ' + dyn(variables).after[key] + ' ').contains(' session=' + object.spec.?holderIdentity.orValue('').split(' ')[0] + ' ')))
       reason: Forbidden
       message: 'leasehold-guard/spec: spec.holderIdentity must name the session Lease of a current holder'
     # The creator holds it, and nobody else is in it.
     - expression: >-
-        request.operation != 'CREATE' || (variables.holdersAfter.size() == 1
-        && variables.after.all(key, key in variables.holdersAfter || key == 'leasehold.dev/name' || !key.contains('leasehold.dev/'))
-        && variables.holdersAfter.all(key, (key in variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark))
-        && !variables.after[key].contains(' fence=')))
+        request.operation != 'CREATE' || (dyn(variables).holdersAfter.size() == 1
+        && dyn(variables).after.all(key, key in dyn(variables).holdersAfter || key == 'leasehold.dev/name' || !key.contains('leasehold.dev/'))
+        && dyn(variables).holdersAfter.all(key, (key in dyn(variables).podsAdded || (' ' + dyn(variables).after[key] + ' ').contains(dyn(variables).mark))
+        && !dyn(variables).after[key].contains(' fence=')))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a new lock must have exactly one holder annotation, which identifies the requester with principal=' + variables.me"
+      messageExpression: "'leasehold-guard/principal: a new lock must have exactly one holder annotation, which identifies the requester with principal=' + dyn(variables).me"
     - expression: >-
-        request.operation != 'DELETE' || (variables.resized == ''
-        && ((variables.taken.size() == 0 && variables.dropped.size() == 0) || variables.settler))
+        request.operation != 'DELETE' || (dyn(variables).resized == ''
+        && ((dyn(variables).taken.size() == 0 && dyn(variables).dropped.size() == 0) || dyn(variables).settler))
       reason: Forbidden
       messageExpression: >-
-        variables.resized != '' ? 'leasehold-guard/delete: this Lease stores the limit of a resized or paused lock, so deleting it needs the RBAC verb steal'
-        : 'leasehold-guard/delete: the Lease cannot be deleted while the lock has holders or waiters other than the requester ' + variables.me
-    - expression: '!variables.update || variables.waits || variables.asks || variables.holds || variables.vacant || variables.settles || variables.settler'
+        dyn(variables).resized != '' ? 'leasehold-guard/delete: this Lease stores the limit of a resized or paused lock, so deleting it needs the RBAC verb steal'
+        : 'leasehold-guard/delete: the Lease cannot be deleted while the lock has holders or waiters other than the requester ' + dyn(variables).me
+    - expression: '!dyn(variables).update || dyn(variables).waits || dyn(variables).asks || dyn(variables).holds || dyn(variables).vacant || dyn(variables).settles || dyn(variables).settler'
       reason: Forbidden
-      messageExpression: "'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove queue entries of its own'"
+      messageExpression: "'leasehold-guard/queue: the requester ' + dyn(variables).me + ' does not hold this lock: it may only add or remove queue entries of its own'"
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/')
-        || (' ' + variables.before[key] + ' ').contains(variables.mark))
+        !dyn(variables).update || dyn(variables).changed.all(key, !key.startsWith('queue.leasehold.dev/')
+        || (' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue annotation may be changed only by the waiter that it belongs to'
     # leasehold-guard-settle is not enough for Pods, because it allows a removal if the session is missing.
     - expression: >-
-        !variables.update || !(variables.taken + variables.dropped).exists(key, variables.before[key].contains(' pod='))
-        || variables.settler
+        !dyn(variables).update || !(dyn(variables).taken + dyn(variables).dropped).exists(key, dyn(variables).before[key].contains(' pod='))
+        || dyn(variables).settler
       reason: Forbidden
       message: 'leasehold-guard/settle: only the operator (RBAC verb settle) may remove a Pod from the holders or waiters of a lock'
     # Whoever settles for the dead needs a lock of some age: its sessions must be known by then.
     - expression: >-
-        !variables.update || variables.taken.size() == 0 || variables.settler || (oldObject.?spec.?renewTime.orValue('') != object.?spec.?renewTime.orValue('')
-        && variables.stamps.size() == 1 && has(variables.stamps[0].time) && variables.stamps[0].?manager.orValue('') != 'ancient-changes'
-        && timestamp(variables.stamps[0].time) - timestamp(object.metadata.creationTimestamp) >= duration('5s'))
+        !dyn(variables).update || dyn(variables).taken.size() == 0 || dyn(variables).settler || (oldObject.?spec.?renewTime.orValue('') != object.?spec.?renewTime.orValue('')
+        && dyn(variables).stamps.size() == 1 && has(dyn(variables).stamps[0].time) && dyn(variables).stamps[0].?manager.orValue('') != 'ancient-changes'
+        && timestamp(dyn(variables).stamps[0].time) - timestamp(object.metadata.creationTimestamp) >= duration('5s'))
       reason: Forbidden
       message: 'leasehold-guard/settle: this write removes another holder from the lock: retry with a new spec.renewTime, once the Lease is at least 5 s old'
     # A grant goes to an entry that waited, and takes over what it said.
     - expression: >-
-        !variables.update || variables.granted.all(key,
-        variables.before['queue.leasehold.dev/' + key.substring(21)].split(' ')
+        !dyn(variables).update || dyn(variables).granted.all(key,
+        dyn(variables).before['queue.leasehold.dev/' + key.substring(21)].split(' ')
         .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') && !field.startsWith('fence='))
-        == variables.after[key].split(' ')
+        == dyn(variables).after[key].split(' ')
         .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') && !field.startsWith('fence=')))
       reason: Forbidden
       message: 'leasehold-guard/grant: the annotation of a new holder must match its queue annotation, except for the fields seen=, since= and fence='
     # The operator takes an entry with seen= for a waiter, and would not wait for the grace period of its Pod.
     - expression: >-
-        !variables.holdersAdded.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains(' seen='))
+        !dyn(variables).holdersAdded.exists(key, dyn(variables).after[key].contains(' pod=') && dyn(variables).after[key].contains(' seen='))
       reason: Forbidden
       message: 'leasehold-guard/grant: the holder annotation of a Pod must not have the field seen=, which is only for waiters'
     # Who has not waited passes nobody who does, and makes only itself a holder.
     - expression: >-
-        !variables.update || variables.entered.size() == 0 || variables.joins
-        || (variables.entered.size() == 1 && variables.queueAfter.size() == 0
-        && variables.entered.all(key, (' ' + variables.after[key] + ' ').contains(variables.mark)))
+        !dyn(variables).update || dyn(variables).entered.size() == 0 || dyn(variables).joins
+        || (dyn(variables).entered.size() == 1 && dyn(variables).queueAfter.size() == 0
+        && dyn(variables).entered.all(key, (' ' + dyn(variables).after[key] + ' ').contains(dyn(variables).mark)))
       reason: Forbidden
       message: 'leasehold-guard/grant: a new holder must come from the queue; if the queue is empty, the requester may add only itself as a holder'
     # In the order in which those who wait say that they came; who came at the same time is not told apart.
     # 19 digits can overflow an int, but not a uint. With an overflow, one waiter could make every grant fail.
     - expression: >-
-        !variables.update || variables.granted.size() == 0
-        || [variables.granted.map(key, ' ' + variables.before['queue.leasehold.dev/' + key.substring(21)] + ' ')
+        !dyn(variables).update || dyn(variables).granted.size() == 0
+        || [dyn(variables).granted.map(key, ' ' + dyn(variables).before['queue.leasehold.dev/' + key.substring(21)] + ' ')
         .map(text, text.matches(' seen=[0-9]{1,19} ') ? uint(text.split(' seen=')[1].split(' ')[0]) : 0u).max()].all(last,
-        variables.queueAfter.filter(key, variables.after[key].startsWith('v=1 ')).map(key, ' ' + variables.after[key] + ' ')
+        dyn(variables).queueAfter.filter(key, dyn(variables).after[key].startsWith('v=1 ')).map(key, ' ' + dyn(variables).after[key] + ' ')
         .all(text, !text.matches(' seen=[0-9]{1,19} ') || uint(text.split(' seen=')[1].split(' ')[0]) >= last))
       reason: Forbidden
       message: 'leasehold-guard/order: waiters must get the lock in queue order (the field seen= of their annotations)'
     # Its owner may say something else of itself in it, once: clients read no entry that has a field twice.
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
-        || key in variables.downgraded
-        || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' : 'fence='].all(free,
-        variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free))
-        == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free)))
-        && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 : 700)
-        && variables.after[key].split(' data=').size() <= 2))
+        !dyn(variables).update || dyn(variables).changed.all(key, !key.startsWith('holder.leasehold.dev/')
+        || key in dyn(variables).downgraded
+        || ([(' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark) ? 'data=' : 'fence='].all(free,
+        dyn(variables).before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free))
+        == dyn(variables).after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free)))
+        && dyn(variables).after[key].size() <= (dyn(variables).before[key].contains(' pod=') ? 768 : 700)
+        && dyn(variables).after[key].split(' data=').size() <= 2))
       reason: Forbidden
       message: 'leasehold-guard/holder: the fields session=, uid=, mode= and principal= of a holder annotation must not change'
     # From exclusive to shared, and only by itself: nobody could hold beside it before.
     - expression: >-
-        !variables.update || variables.downgraded.all(key, (' ' + variables.before[key] + ' ').contains(variables.mark)
-        && variables.before[key].split(' ').filter(field, field.startsWith('mode=')) == ['mode=exclusive']
-        && variables.after[key].split(' ').filter(field, field.startsWith('mode=')) == ['mode=shared']
-        && variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode='))
-        == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode=')))
+        !dyn(variables).update || dyn(variables).downgraded.all(key, (' ' + dyn(variables).before[key] + ' ').contains(dyn(variables).mark)
+        && dyn(variables).before[key].split(' ').filter(field, field.startsWith('mode=')) == ['mode=exclusive']
+        && dyn(variables).after[key].split(' ').filter(field, field.startsWith('mode=')) == ['mode=shared']
+        && dyn(variables).before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode='))
+        == dyn(variables).after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode=')))
       reason: Forbidden
       message: 'leasehold-guard/holder: only the holder itself may change its lock mode, and only from exclusive to shared'
     - expression: >-
-        variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split(' mode=').size() == 2)
-        && (variables.company.all(text, text.contains(' mode=shared ')) || variables.permits))
+        dyn(variables).company.size() <= 1 || (dyn(variables).company.all(text, text.contains(' v=1 ') && text.split(' mode=').size() == 2)
+        && (dyn(variables).company.all(text, text.contains(' mode=shared ')) || dyn(variables).permits))
       reason: Forbidden
       message: 'leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a semaphore'
     - expression: >-
-        variables.company.size() == 0 || !variables.company.exists(text, text.contains(' mode=permit ')) || (variables.permits
-        && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <= variables.limit)
+        dyn(variables).company.size() == 0 || !dyn(variables).company.exists(text, text.contains(' mode=permit ')) || (dyn(variables).permits
+        && dyn(variables).company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <= dyn(variables).limit)
       reason: Forbidden
-      messageExpression: "'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(variables.limit) + ')'"
+      messageExpression: "'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(dyn(variables).limit) + ')'"
     # A join does not depend on the limit: a Job must be able to finish in a paused or shrunk semaphore.
     - expression: >-
-        !variables.joins || !(' mode=permit ' in variables.jobFields)
-        || (variables.entered.all(key, variables.after[key].contains(' weight=1 '))
-        && variables.entered.size() <= variables.siblings.filter(key, !(key in variables.after)).size())
+        !dyn(variables).joins || !(' mode=permit ' in dyn(variables).jobFields)
+        || (dyn(variables).entered.all(key, dyn(variables).after[key].contains(' weight=1 '))
+        && dyn(variables).entered.size() <= dyn(variables).siblings.filter(key, !(key in dyn(variables).after)).size())
       reason: Forbidden
       message: 'leasehold-guard/permits: a Pod that joins its Job must take over the permit of another Pod of that Job'
     # A token that is too high would shut out all later holders from what checks it.
     # A handover patch may be decided on an older version, but its token is above that of the holder that leaves.
     - expression: >-
-        !variables.update || variables.holdersAdded.all(key,
-        [variables.after[key].split(' ').filter(field, field.startsWith('fence='))].all(fence,
+        !dyn(variables).update || dyn(variables).holdersAdded.all(key,
+        [dyn(variables).after[key].split(' ').filter(field, field.startsWith('fence='))].all(fence,
         fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) + 1)]
-        || (variables.joins && fence.size() == 1
-        && variables.siblings.exists(sibling, (variables.before[sibling] + ' ').contains(' ' + fence[0] + ' ')))
-        || (variables.handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$')
-        && uint(fence[0].substring(6)) > variables.handedOver[0]
+        || (dyn(variables).joins && fence.size() == 1
+        && dyn(variables).siblings.exists(sibling, (dyn(variables).before[sibling] + ' ').contains(' ' + fence[0] + ' ')))
+        || (dyn(variables).handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$')
+        && uint(fence[0].substring(6)) > dyn(variables).handedOver[0]
         && uint(fence[0].substring(6)) <= uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
       message: 'leasehold-guard/fence: the fencing token of a new holder must be the resourceVersion that the requester read, plus 1'
     # Who created it could not know its token: whoever writes next adds it, and nobody changes one.
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
-        || variables.after[key].split(' ').filter(field, field.startsWith('fence='))
-        in [variables.before[key].split(' ').filter(field, field.startsWith('fence=')),
-        variables.before[key].contains(' fence=') ? ['none'] : ['fence=' + oldObject.metadata.resourceVersion]])
+        !dyn(variables).update || dyn(variables).changed.all(key, !key.startsWith('holder.leasehold.dev/')
+        || dyn(variables).after[key].split(' ').filter(field, field.startsWith('fence='))
+        in [dyn(variables).before[key].split(' ').filter(field, field.startsWith('fence=')),
+        dyn(variables).before[key].contains(' fence=') ? ['none'] : ['fence=' + oldObject.metadata.resourceVersion]])
       reason: Forbidden
       message: 'leasehold-guard/fence: the fencing token of a holder must not change; a missing token may only be set to the current resourceVersion'
     - expression: >-
-        (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.podsAdded
-        || (variables.after[key].size() <= 576
-        && variables.after[key].split(' ').filter(field, field.startsWith('principal=')) == ['principal=' + variables.me]))
+        (dyn(variables).added + dyn(variables).changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in dyn(variables).podsAdded
+        || (dyn(variables).after[key].size() <= 576
+        && dyn(variables).after[key].split(' ').filter(field, field.startsWith('principal=')) == ['principal=' + dyn(variables).me]))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a queue annotation may have at most 576 bytes, and must identify the requester with principal=' + variables.me"
+      messageExpression: "'leasehold-guard/principal: a queue annotation may have at most 576 bytes, and must identify the requester with principal=' + dyn(variables).me"
     - expression: >-
-        !variables.write || (!variables.added.exists(key, !key.startsWith('holder.leasehold.dev/')) && variables.entered.size() == 0)
-        || variables.after.size() - variables.arrivalMarks.size() <= 128
+        !dyn(variables).write || (!dyn(variables).added.exists(key, !key.startsWith('holder.leasehold.dev/')) && dyn(variables).entered.size() == 0)
+        || dyn(variables).after.size() - dyn(variables).arrivalMarks.size() <= 128
       reason: Forbidden
       message: 'leasehold-guard/full: a lock may have at most 128 holders, waiters and release requests in total'
     - expression: >-
-        !variables.added.exists(key, key.startsWith('queue.leasehold.dev/'))
-        || variables.queueAfter.filter(key, variables.after[key].contains(variables.mark)).size() <= 8
+        !dyn(variables).added.exists(key, key.startsWith('queue.leasehold.dev/'))
+        || dyn(variables).queueAfter.filter(key, dyn(variables).after[key].contains(dyn(variables).mark)).size() <= 8
       reason: Forbidden
       message: 'leasehold-guard/full: one Pod or user may have at most 8 waiters in the queue of a lock'
     - expression: >-
-        !variables.update || !variables.added.exists(key, key.startsWith('queue.leasehold.dev/') || key in variables.entered)
-        || variables.holdersAfter.filter(key, variables.after[key].contains(variables.mark)).size() <= 32
+        !dyn(variables).update || !dyn(variables).added.exists(key, key.startsWith('queue.leasehold.dev/') || key in dyn(variables).entered)
+        || dyn(variables).holdersAfter.filter(key, dyn(variables).after[key].contains(dyn(variables).mark)).size() <= 32
       reason: Forbidden
       message: 'leasehold-guard/full: one Pod or user may hold a lock at most 32 times at once'
     - expression: >-
-        (variables.added + variables.changed + variables.removed).all(key, key.startsWith('queue.leasehold.dev/')
-        || key.startsWith('holder.leasehold.dev/') || (key.startsWith('release.leasehold.dev/') && !(key in variables.changed)
-        && (key in variables.after) == (('holder.leasehold.dev/' + key.substring(22)) in variables.after)
-        && variables.after[?key].orValue('').size() <= 256) || (request.operation == 'CREATE' && variables.after[key].size() <= 1024)
+        (dyn(variables).added + dyn(variables).changed + dyn(variables).removed).all(key, key.startsWith('queue.leasehold.dev/')
+        || key.startsWith('holder.leasehold.dev/') || (key.startsWith('release.leasehold.dev/') && !(key in dyn(variables).changed)
+        && (key in dyn(variables).after) == (('holder.leasehold.dev/' + key.substring(22)) in dyn(variables).after)
+        && dyn(variables).after[?key].orValue('').size() <= 256) || (request.operation == 'CREATE' && dyn(variables).after[key].size() <= 1024)
         || request.operation == 'DELETE')
       reason: Forbidden
       message: 'leasehold-guard/annotations: in the domain leasehold.dev, a write may change only the holder and queue annotations of a lock, and add one release request per holder'
@@ -502,14 +503,14 @@ spec:
         : 'user:' + request.userInfo.username.replace('%', '%25').replace(' ', '%20')) + ' '
   validations:
     - expression: >-
-        variables.exempt || params.?spec.?holderIdentity.orValue('') == ''
+        dyn(variables).exempt || params.?spec.?holderIdentity.orValue('') == ''
         || oldObject.metadata.annotations.all(key, key in object.metadata.?annotations.orValue({})
         || !(key.startsWith('holder.leasehold.dev/') || (key.startsWith('queue.leasehold.dev/')
         && oldObject.metadata.annotations[key].split(' ').filter(field, field.startsWith('uid=') || field.startsWith('principal='))
         != object.metadata.?annotations[?('holder.leasehold.dev/' + key.substring(20))].orValue('').split(' ')
         .filter(field, field.startsWith('uid=') || field.startsWith('principal='))))
         || !(' ' + oldObject.metadata.annotations[key] + ' ').contains(' uid=' + params.metadata.uid + ' ')
-        || (' ' + oldObject.metadata.annotations[key] + ' ').contains(variables.mark)
+        || (' ' + oldObject.metadata.annotations[key] + ' ').contains(dyn(variables).mark)
         || key.split('/')[1] in params.metadata.?annotations[?'leasehold.dev/void'].orValue('').split(' '))
       reason: Forbidden
       messageExpression: "'leasehold-guard/settle: another holder or waiter cannot be removed while its session ' + params.metadata.name + ' has not ended'"

@@ -46,7 +46,7 @@ export function markedGuard(locks: string): string {
   };
   const policy = find('ValidatingAdmissionPolicy', 'leasehold-guard-locks');
   (policy.spec.validations as unknown[]).push({
-    expression: `!variables.update || variables.taken.size() + variables.dropped.size() == 0 || variables.settler || '${MARK}' in object.metadata.?labels.orValue({})`,
+    expression: `!dyn(variables).update || dyn(variables).taken.size() + dyn(variables).dropped.size() == 0 || dyn(variables).settler || '${MARK}' in object.metadata.?labels.orValue({})`,
     reason: 'Forbidden',
     message: `leasehold-guard/settle: the MutatingAdmissionPolicy ${NAME} has not marked this write`,
   });

@@ -53,3 +53,21 @@ test('the policies keep their variables from Kubernetes 1.34 on', async () => {
   const manifests = await render('--kube-version', '1.34.0-gke.1');
   expect(namesWithVariables(manifests)).toContain('leasehold-pod-lock-manifest');
 });
+
+test('the guard reads its variables only through dyn, and has declared each one before', () => {
+  const policies = policiesOf(manifestsOf('deploy/guard*/*.yaml'));
+  const namesIn = (part: unknown): string[] =>
+    JSON.stringify(part).match(/(?<=dyn\(variables\)\.)\w+/g) ?? [];
+  expect(namesIn(policies)).toContain('me');
+  expect(JSON.stringify(policies).match(/\bvariables\.\w+/g)).toBeNull();
+  // The API server cannot check the names behind dyn.
+  for (const { spec } of policies) {
+    const { variables = [], ...rules } = spec as { variables?: { name: string }[] };
+    const declared: string[] = [];
+    for (const variable of variables) {
+      expect(declared).toEqual(expect.arrayContaining(namesIn(variable)));
+      declared.push(variable.name);
+    }
+    expect(declared).toEqual(expect.arrayContaining(namesIn(rules)));
+  }
+});
