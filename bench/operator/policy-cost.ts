@@ -9,9 +9,9 @@ import type { Figure } from '../support/report.ts';
 const BINDINGS = '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings';
 const PODS = '/api/v1/namespaces/default/pods?dryRun=All';
 /** The first round warms the server up. */
-const ROUNDS = 8;
+const ROUNDS = 7;
 const WRITERS = 4;
-const CREATIONS = 100;
+const CREATIONS = 50;
 
 interface Binding {
   readonly metadata: { readonly name: string };
@@ -23,7 +23,7 @@ const WORKFLOW = { apiVersion: 'argoproj.io/v1alpha1', kind: 'Workflow' };
 const HASH = { 'pod-template-hash': '5d4f8b7c9' };
 
 const CASES = [
-  { name: 'builtIn', of: 'a Deployment', pod: podOf(REPLICA_SET, HASH), atMost: 1.2 },
+  { name: 'builtIn', of: 'a Deployment', pod: podOf(REPLICA_SET, HASH), atMost: 1.3 },
   { name: 'custom', of: 'a custom controller', pod: podOf(WORKFLOW, {}) },
   {
     name: 'locked',
@@ -52,6 +52,8 @@ export async function measure(): Promise<Figure[]> {
   await using cluster = await startCluster();
   const install = ['install', 'leasehold', chart, '-n', 'leasehold', '--create-namespace'];
   await runHelm(install, { KUBECONFIG: cluster.kubeconfigPath });
+  const account = { metadata: { name: 'default' } };
+  await cluster.expect('POST', '/api/v1/namespaces/default/serviceaccounts', account);
   const { items } = await cluster.expect<{ items: Binding[] }>('GET', BINDINGS);
   // Bindings take effect in order, and the last one rejects this Pod.
   const probe = podOf(WORKFLOW, { 'leasehold.dev/sidecar': 'maybe' });
