@@ -25,6 +25,7 @@ export const NO_PODS: PodList = { pods: [], listed: 'none', namespace: undefined
 
 /** The time limit for each page. Pods are optional, so a slow list must not keep the user waiting. */
 const PAGE_DEADLINE_MS = 5_000;
+const STILL_LOADING = 'the list of Pods has not arrived yet';
 
 /**
  * Lists the Pods that request locks. Any Pod may request a lock of this namespace, so the function first tries all
@@ -78,6 +79,8 @@ export class PodWatch {
   readonly #lists = new Map<string | undefined, Map<string, LockingPod>>();
   /** Why each failing watch fails, with the same keys. */
   readonly #failures = new Map<string | undefined, string>();
+  /** The watches whose first list has neither succeeded nor failed yet, with the same keys. */
+  readonly #loading = new Set<string | undefined>();
   /** The namespaces to watch if the cluster-wide list is forbidden. */
   readonly #fallbacks: Set<string>;
   #watchFallback: ((namespace: string) => void) | undefined;
@@ -95,7 +98,7 @@ export class PodWatch {
     return {
       pods: lists.flatMap((pods) => [...pods.values()]),
       listed: all ? 'all' : lists.length > 0 ? 'some' : 'none',
-      failure: this.failure,
+      failure: this.failure ?? (!all && this.#loading.size > 0 ? STILL_LOADING : undefined),
       namespace: this.#namespace,
     };
   }
@@ -125,7 +128,9 @@ export class PodWatch {
   #watch(namespace: string | undefined, signal: AbortSignal, onForbidden?: () => void): void {
     if (isAborted(signal)) return;
     let pods = new Map<string, LockingPod>();
+    this.#loading.add(namespace);
     const publish = (): void => {
+      this.#loading.delete(namespace);
       this.#lists.set(namespace, pods);
       this.#failures.delete(namespace);
       this.#onChange();
@@ -145,6 +150,7 @@ export class PodWatch {
       },
       resumed: publish,
       interrupted: (failure, everListed) => {
+        this.#loading.delete(namespace);
         // A user who has the verb `list` without `watch` needs to know which one is missing.
         if (lacksPermission(failure) && !everListed) this.#failures.delete(namespace);
         else this.#failures.set(namespace, errorOf(failure, 'watch Pods').message);

@@ -1,6 +1,8 @@
 import type { CoreV1Event, V1Pod } from '@kubernetes/client-node';
 import type { Wire } from '../protocol/wire.ts';
-import { isMissing } from '../kube/outcome.ts';
+import { isMissing, type Outcome } from '../kube/outcome.ts';
+import { errorOf } from '../kube/status-error.ts';
+import { isPermanentDenial } from '../kube/transport/denials.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import type { Transport } from '../kube/transport/transport.ts';
 import type { EventView } from './views.ts';
@@ -14,17 +16,34 @@ const MAX_EVENTS = 100;
 
 type KubernetesEvent = Wire<CoreV1Event>;
 
-/** The Events about a Lease, oldest first. Undefined if they cannot be read. Sends one GET; needs `list` on events. */
-export function eventsOf(transport: Transport, namespace: string, lease: string) {
-  return listEvents(transport, namespace, `involvedObject.kind=Lease,involvedObject.name=${lease}`);
+export interface EventList {
+  /** Oldest first. Undefined if the Events cannot be read. */
+  readonly events: readonly EventView[] | undefined;
+  /** Why the Events cannot be read, unless the user may not list them. */
+  readonly eventsFailure?: string | undefined;
 }
 
-/** Like {@link eventsOf}, for a Pod. */
-export function eventsOfPod(
-  transport: Requests,
+/** The Events about a Lease. Sends one GET, and another after a denial; needs `list` on events. */
+export async function eventsOf(
+  requests: Requests,
+  namespace: string,
+  lease: string,
+): Promise<EventList> {
+  const selector = `involvedObject.kind=Lease,involvedObject.name=${lease}`;
+  const outcome = await listEvents(requests, namespace, selector);
+  if (outcome.kind === 'done') return { events: outcome.body };
+  const isDenied = await isPermanentDenial(requests, outcome, { deadline: DEADLINE_MS });
+  const eventsFailure = isDenied ? undefined : errorOf(outcome, 'list Events').message;
+  return { events: undefined, eventsFailure };
+}
+
+/** The Events about a Pod, oldest first. Undefined if they cannot be read. */
+export async function eventsOfPod(
+  requests: Requests,
   pod: { readonly namespace: string; readonly uid: string },
-) {
-  return listEvents(transport, pod.namespace, `involvedObject.uid=${pod.uid}`);
+): Promise<readonly EventView[] | undefined> {
+  const outcome = await listEvents(requests, pod.namespace, `involvedObject.uid=${pod.uid}`);
+  return outcome.kind === 'done' ? outcome.body : undefined;
 }
 
 /** The readable Events of an object with these reasons, oldest first. Sends one GET for each reason. */
@@ -39,21 +58,25 @@ export async function eventsWithReasons(
     ),
   );
   return lists
-    .flatMap((events) => events ?? [])
+    .flatMap((outcome) => (outcome.kind === 'done' ? outcome.body : []))
     .map((event) => ({ ...event, at: Date.parse(event.time ?? '') || 0 }))
     .sort((a, b) => a.at - b.at);
 }
 
-async function listEvents(transport: Requests, namespace: string, fieldSelector: string) {
+async function listEvents(
+  transport: Requests,
+  namespace: string,
+  fieldSelector: string,
+): Promise<Outcome<EventView[]>> {
   const outcome = await transport.request<{ readonly items?: readonly KubernetesEvent[] }>({
     method: 'GET',
     path: `/api/v1/namespaces/${namespace}/events`,
     query: { fieldSelector, limit: String(MAX_EVENTS) },
     deadline: DEADLINE_MS,
   });
-  if (outcome.kind !== 'done') return undefined;
+  if (outcome.kind !== 'done') return outcome;
   const events = (outcome.body.items ?? []).map(eventView);
-  return events.sort((a, b) => ((a.time ?? '') < (b.time ?? '') ? -1 : 1));
+  return { ...outcome, body: events.sort((a, b) => ((a.time ?? '') < (b.time ?? '') ? -1 : 1)) };
 }
 
 function eventView(event: KubernetesEvent): EventView {

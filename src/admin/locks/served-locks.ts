@@ -178,8 +178,11 @@ function servedLocks(
         snapshot,
         facts,
         async events() {
-          const events = await eventsOf(transport, namespace, service);
-          return events?.filter(({ message }) => message.startsWith(eventPrefix(name)));
+          const list = await eventsOf(transport, namespace, service);
+          const events = list.events?.filter(({ message }) =>
+            message.startsWith(eventPrefix(name)),
+          );
+          return { ...list, events };
         },
       };
     },

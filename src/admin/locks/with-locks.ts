@@ -2,9 +2,10 @@ import type { Holder } from '../../diagnosis/holder/holder.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
-import type { Change, EventView } from '../../inspect/views.ts';
+import type { Change } from '../../inspect/views.ts';
 import type { Facts, LockFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
+import type { EventList } from '../../inspect/surroundings.ts';
 import type { EntryPod } from '../../protocol/pod-lock/entry.ts';
 import type { SessionState } from '../../session/liveness/session-state.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
@@ -65,8 +66,8 @@ export interface LockListing {
 export interface FoundLock {
   readonly snapshot: Snapshot;
   readonly facts: Facts;
-  /** Reads the Kubernetes Events of the lock, oldest first. Returns undefined if they cannot be read. */
-  events(): Promise<readonly EventView[] | undefined>;
+  /** Reads the Kubernetes Events of the lock. */
+  events(): Promise<EventList>;
 }
 
 export interface Viewer {

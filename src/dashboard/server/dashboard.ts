@@ -1,5 +1,5 @@
 import { isAborted } from '../../util/abort.ts';
-import { isLeaseholdError } from '../../util/errors.ts';
+import { invalid, isLeaseholdError } from '../../util/errors.ts';
 import { userName } from '../../kube/access-review.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { isNamespaceMissing } from '../../inspect/surroundings.ts';
@@ -21,6 +21,8 @@ import { queuePage, waitersOf } from './queue-page.ts';
 import { parseSubject } from './subjects.ts';
 import { readSubjectDetails } from './pod-context.ts';
 import type { ApiRequest, Handlers } from './web-server.ts';
+
+const UNKNOWN: Page['status'] = { state: 'unknown', tone: 'warn' };
 
 export interface ViewOptions {
   /** The namespace to show. If undefined, all namespaces that the user may read. */
@@ -174,6 +176,12 @@ export class Dashboard implements Handlers {
 
   async #page(segments: readonly string[]): Promise<Page> {
     const subject = parseSubject(segments);
+    // The Leases of other namespaces are not watched, so their locks would look free.
+    const { namespace } = subject;
+    if (subject.kind !== 'pod' && namespace !== (this.#namespace ?? namespace))
+      throw invalid(
+        `this dashboard shows only namespace ${this.#namespace ?? ''}, not ${namespace}`,
+      );
     if (subject.kind === 'lock') this.#feed.viewed(subject);
     const [from, search = ''] = segments.slice(3);
     const query = { from: Math.floor(Number(from)) || 0, search };
@@ -188,7 +196,8 @@ export class Dashboard implements Handlers {
     if (subject.kind === 'served') {
       const { view, served, advice = [] } = await this.#servers.page(subject);
       const queue = queuePage(waitersOf(view, snapshot), query);
-      return { ...page, view, served, queue, advice };
+      const { state, tone } = served.row ?? (served.problem === undefined ? page.status : UNKNOWN);
+      return { ...page, view, status: { state, tone }, served, queue, advice };
     }
     const actions = this.#isReadOnly
       ? []

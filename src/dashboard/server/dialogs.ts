@@ -32,6 +32,14 @@ import { messageOfError } from '../../util/message.ts';
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
 const DIALOG_TIMEOUT_MS = 600_000;
 
+const EXPIRED: RepairOutcome = {
+  isDone: false,
+  isExpired: true,
+  said: [
+    `This confirmation has changed nothing, because a dialog expires after ${String(DIALOG_TIMEOUT_MS / 60_000)} minutes. Review the current state, and confirm again.`,
+  ],
+};
+
 /**
  * The summary rows of the CLI command that the dialog always keeps: the other holders (`shared with`) and the next waiter
  * (`next`). The dashboard may replace all other rows with its own preview.
@@ -120,14 +128,10 @@ export class Dialogs {
     );
   }
 
-  /** Confirms or declines a dialog. Returns undefined if the dialog is unknown or already closed. */
-  async answer(
-    id: string,
-    isYes: boolean,
-    values: Values = {},
-  ): Promise<RepairOutcome | undefined> {
+  /** Confirms or declines a dialog. */
+  async answer(id: string, isYes: boolean, values: Values = {}): Promise<RepairOutcome> {
     const pending = this.#pending.get(id);
-    if (!pending) return undefined;
+    if (!pending) return EXPIRED;
     this.#pending.delete(id);
     pending.cancelTimeout();
     const { action, risk, run, ended } = pending;

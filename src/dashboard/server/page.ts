@@ -14,12 +14,13 @@ import {
   FIRST_QUEUE_PAGE,
   QUEUE_PAGE_SIZE,
   type Page,
+  type Row,
   type Subject,
   type SubjectId,
 } from '../shared/messages.ts';
 import { createdAt, queuePage, waitersOf } from './queue-page.ts';
-import { shardOwners, subjectOf } from './rows.ts';
-import { isTerraform, terraformPage } from './terraform.ts';
+import { rowOf, shardOwners, shardsStatus, subjectOf } from './rows.ts';
+import { isTerraform, terraformPage, terraformRow } from './terraform.ts';
 import { spansOf, waitsOf } from './timeline.ts';
 
 const NEXT_TICKS = 5;
@@ -45,9 +46,13 @@ export function pageOf(
     : [];
   const waiters = waitersOf(view, snapshot);
   const changes = history.map((change) => withWholeWait(change, snapshot));
+  const shards = subject.kind === 'shards' ? shardOwners(snapshot, subject) : [];
+  const { state, tone } = statusOf(subject, facts, view, shards);
   return {
     subject: view ? subjectOf(view) : subject,
     view: withoutWaitingPods(view),
+    status: { state, tone },
+    locks: locksOf(view, snapshot),
     restarts: Object.fromEntries(restarts ?? []),
     spans: spansOf(changes, view),
     waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
@@ -55,11 +60,35 @@ export function pageOf(
     advice: facts && view ? advice(view, diagnosis.of(facts), snapshot.at) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
-    shards: subject.kind === 'shards' ? shardOwners(snapshot, subject) : [],
+    shards,
     actions: [...(deadlockAction ? [deadlockAction] : []), ...others],
     ...(subject.kind === 'pod' && { advice: [{ command: describePodCommand(subject) }] }),
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
+}
+
+function statusOf(
+  { kind }: Subject,
+  facts: Facts | undefined,
+  view: View | undefined,
+  shards: readonly Row[],
+): Page['status'] {
+  if (view) return rowOf(view);
+  if (facts && isTerraform(facts)) return terraformRow(facts);
+  if (shards.length > 0) return shardsStatus(shards);
+  // Only a lock exists without being stored.
+  const isLock = kind === 'lock' || kind === 'served' || kind === 'terraform';
+  return { state: isLock ? 'free' : 'not found', tone: 'quiet' };
+}
+
+function locksOf(view: View | undefined, snapshot: Snapshot): Subject[] {
+  if (view?.kind !== 'Session') return [];
+  const { namespace, holds, waitsFor } = view;
+  return [...new Set([...holds, ...waitsFor])].flatMap((name): Subject[] => {
+    // The name comes from an annotation, which somebody may have edited.
+    const lease = unlessThrown(() => snapshot.lockNamed(namespace, name))?.lease;
+    return lease === undefined ? [] : [{ kind: 'lock', namespace, name, lease }];
+  });
 }
 
 function withoutWaitingPods(view: View | undefined): View | undefined {

@@ -88,14 +88,14 @@ export async function readSubjectDetails(
 ): Promise<SubjectDetails> {
   const { namespace, lease } = subject;
   const isDamaged = view?.kind === 'Lock' && view.unreadableHolders.length > 0;
-  const [events, pods, damage] = await Promise.all([
+  const [eventList, pods, damage] = await Promise.all([
     eventsOf(transport, namespace, lease),
     readPods(transport, namespace, view ? podsOf(view).slice(0, MAX_PODS) : []),
     isDamaged ? readUnreadableEntries(transport, subject) : [],
   ]);
   const nodes = [...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : []));
   return {
-    events: events ?? null,
+    ...eventList,
     nodes: Object.fromEntries(nodes) as Record<string, string>,
     damage,
   };

@@ -42,7 +42,11 @@ export function createdAt(pod: PodLockView | null, { podLocks }: Snapshot): numb
 /** Selects the waiters to send to the browser. If the queue has shrunk, returns its last page. */
 export function queuePage(waiters: readonly Waiter[], { from, search }: QueueQuery): QueuePage {
   const wanted = search.trim().toLowerCase();
-  const matches = waiters.filter(({ name }) => name.toLowerCase().includes(wanted));
+  // `backup-1` must not be pages behind `backup-10` and `backup-100`. A name may follow `Pod` or a namespace.
+  const isExact = ({ name }: Waiter): boolean => name.toLowerCase().split(/[ /]/).at(-1) === wanted;
+  const matches = waiters
+    .filter(({ name }) => name.toLowerCase().includes(wanted))
+    .sort((a, b) => Number(isExact(b)) - Number(isExact(a)));
   const lastPage = Math.floor((matches.length - 1) / QUEUE_PAGE_SIZE) * QUEUE_PAGE_SIZE;
   const start = Math.max(0, Math.min(from, lastPage));
   return {

@@ -144,9 +144,9 @@ function rowWith(subject: Subject, cells: Cells): Row {
   return { ...subject, tone, who: '', since: null, waiting: 0, searchTerms: '', ...cells };
 }
 
-function rowOf(view: View, pods: ReadonlyMap<string, ServicePods>): Row {
+export function rowOf(view: View, pods?: ReadonlyMap<string, ServicePods>): Row {
   const subject = subjectOf(view);
-  return rowWith(subject, cellsOf(view, pods.get(keyOf(subject))?.expected ?? null));
+  return rowWith(subject, cellsOf(view, pods?.get(keyOf(subject))?.expected ?? null));
 }
 
 export function lockRow(subject: Subject, view: LockView): Row {
@@ -300,6 +300,11 @@ function isShard({ namespace, name }: LockFacts, snapshot: Snapshot): boolean {
   );
 }
 
+export function shardsStatus(shards: readonly Pick<Row, 'state'>[]): Pick<Row, 'state' | 'tone'> {
+  const areHeld = shards.every(({ state }) => state === 'held');
+  return areHeld ? { state: 'held', tone: 'good' } : { state: 'moving', tone: 'warn' };
+}
+
 /** Builds one row that summarizes all shards of a group. */
 function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   const views = shards.map((facts) => snapshot.view(facts));
@@ -311,7 +316,7 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   return rowWith(
     { kind: 'shards', namespace, name: group, lease: leaseName(group).lease },
     {
-      state: views.every(({ state }) => state === 'held') ? 'held' : 'moving',
+      ...shardsStatus(views),
       who: `${counted(views.length, 'shard')}, ${processes}`,
       searchTerms: [
         ...owners,

@@ -3,7 +3,7 @@ import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Problem } from '../shared/messages.ts';
-import { hasEnded } from './resolution.ts';
+import { hasEnded, resolvedText } from './resolution.ts';
 import { rowsOf } from './rows.ts';
 import type { PodContext } from './pod-context.ts';
 import { findProblems } from './problems.ts';
@@ -23,6 +23,7 @@ export class ViewModel {
   /** The problems that have recently left the list, oldest first. */
   readonly #unlisted = new Map<string, { readonly problem: Problem; readonly since: number }>();
   #problems: readonly Problem[] = [];
+  #checkedAt = -Infinity;
 
   get rows(): Row[] {
     return [...this.#rows.values()];
@@ -59,7 +60,10 @@ export class ViewModel {
     const { at } = snapshot;
     const all = findProblems(snapshot, podContext);
     const found = this.#confirmation.filter(all, at, (one) => one.confirmationKey);
-    for (const problem of this.#problems) {
+    // There are no updates while no page is open, so the previous problems may have ended long ago.
+    const previous = at - this.#checkedAt > SHOW_RESOLVED_MS ? [] : this.#problems;
+    this.#checkedAt = at;
+    for (const problem of previous) {
       if (problem.tone !== 'good') this.#unlisted.set(problem.id, { problem, since: at });
     }
     for (const { id } of all) this.#unlisted.delete(id);
@@ -69,40 +73,19 @@ export class ViewModel {
     const diagnosis = new Diagnosis(snapshot, podContext.restarts);
     const resolved = [...this.#unlisted.values()]
       .filter(({ problem }) => hasEnded(problem, diagnosis))
-      .map(({ problem, since }) => this.#markResolved(problem, since));
+      .map(({ problem, since }) => markResolved(problem, since, snapshot));
     const problems = [...found, ...resolved];
     if (JSON.stringify(problems) === JSON.stringify(this.#problems)) return undefined;
     this.#problems = problems;
     return problems;
   }
-
-  /**
-   * Marks a problem as resolved, and adds the lock's current holder to its text. The text is rebuilt on every update,
-   * because the holder may change again.
-   */
-  #markResolved(problem: Problem, at: number): Problem {
-    const { action: _, command: _command, isPodProblem: _isPod, ...rest } = problem;
-    const row = this.#rows.get(keyOf(problem));
-    const sentence =
-      row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : resolvedText(problem);
-    const isFree = problem.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
-    const one = isFree ? 'The lock is free.' : sentence;
-    return {
-      ...rest,
-      tone: 'good',
-      state: 'resolved',
-      since: at,
-      sentence: problem.locks ? 'The deadlock is resolved.' : one,
-      affected: '',
-      remedy: '',
-    };
-  }
 }
 
-function resolvedText({ kind }: Problem): string {
-  return kind === 'pod'
-    ? 'The problem was fixed, or the Pod has ended.'
-    : 'The problem is resolved.';
+/** The text is rebuilt on every update, because the holder may change again. */
+function markResolved(problem: Problem, since: number, snapshot: Snapshot): Problem {
+  const { action: _, command: _command, isPodProblem: _isPod, ...rest } = problem;
+  const sentence = resolvedText(problem, snapshot);
+  return { ...rest, tone: 'good', state: 'resolved', since, sentence, affected: '', remedy: '' };
 }
 
 function isSame(a: Row, b: Row): boolean {

@@ -5,7 +5,9 @@ import type { Restart } from '../../diagnosis/holder/restart.ts';
 import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
-import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
+import type { EventList } from '../../inspect/surroundings.ts';
+import type { DeadlockView, EntryView, View } from '../../inspect/views.ts';
+import { counted } from '../../util/text.ts';
 
 /** Messages between the server of `leasehold dashboard` and its page. Times are milliseconds since the epoch. */
 
@@ -225,6 +227,10 @@ export interface Page {
   readonly subject: Subject;
   /** The object's current state. Undefined if its Lease was deleted, in which case only the timeline is shown. */
   readonly view?: View | undefined;
+  /** The state beside the title. The object may have no row in the list, or may not exist. */
+  readonly status: Pick<Row, 'state' | 'tone'>;
+  /** For a process, the locks that it holds or waits for. */
+  readonly locks: readonly Subject[];
   /** The lock details and the unlock command. Set only for a locked Terraform or OpenTofu state. */
   readonly terraform?: TerraformLock & { readonly command: string };
   /** The status of the Pods. Set only for a lock server. */
@@ -276,9 +282,7 @@ export type { ServicePods };
 /**
  * Additional data for an object's detail page. The data needs extra API requests, so it is not read on every update.
  */
-export interface SubjectDetails {
-  /** The object's Kubernetes Events. Null if they cannot be read. */
-  readonly events: readonly EventView[] | null;
+export interface SubjectDetails extends EventList {
   readonly nodes: Readonly<Record<string, string>>;
   /** The unreadable holder annotations, and who wrote them. */
   readonly damage: readonly UnreadableEntry[];
@@ -319,6 +323,8 @@ export interface RepairOutcome {
   readonly isDone: boolean;
   readonly said: readonly string[];
   readonly watch?: PendingRelease | undefined;
+  /** Set if the dialog was confirmed too late. */
+  readonly isExpired?: true;
 }
 
 /** The holders that still had the lock after the repair. The page polls until these holders have released the lock. */
@@ -408,6 +414,11 @@ export function keyOf({ kind, namespace, lease }: SubjectId): string {
 /** The display name of a holder or waiter of a lock in `namespace`. */
 export function nameInLock(party: HolderFields, namespace: string): string {
   return holderName(holderOf(party), 'label', namespace);
+}
+
+export function permitsInUse({ held, limit }: { held: number; limit: number }): string {
+  const verb = held === 1 || limit === 1 ? 'is' : 'are';
+  return `${String(held)} of ${counted(limit, 'permit')} ${verb} in use`;
 }
 
 /** Turns a message into a sentence. */

@@ -1,11 +1,12 @@
 import { signal } from '@preact/signals';
-import { useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { KINDS, keyOf, type Row, type Subject, type Problem } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { ActionButton } from './dialog.tsx';
 import { Age, Command, State } from './components.tsx';
 import { hashOf } from './route.ts';
-import { mergeInPlace, matcherOf, slowest } from './shown-rows.ts';
+import { search } from './search.ts';
+import { mergeInPlace, slowest } from './shown-rows.ts';
 import { isListHovered, useHover } from './hooks.ts';
 import {
   clock,
@@ -28,17 +29,15 @@ const showsAll = signal(false);
 export function Attention() {
   const frozen = useRef<{ readonly filter: string; readonly lines: readonly Problem[] }>(null);
   const { isOver, over } = useHover();
-  const search = query.value;
-  const matches = matcherOf(search);
   const found = problems.value
     .filter(isInSelectedNamespace)
-    .filter((problem) => rowsOf(problem).some(matches));
-  const filter = `${selectedNamespace.value} ${search}`;
+    .filter((problem) => search(rowsOf(problem), query.value).length > 0);
+  const filter = `${selectedNamespace.value} ${query.value}`;
   const isFrozen = (isOver || isListHovered.value) && frozen.current?.filter === filter;
   const all = isFrozen ? mergeInPlace(frozen.current?.lines ?? [], found) : found;
   frozen.current = { filter, lines: all };
-  const open = all.filter(({ tone }) => tone !== 'good').length;
-  const isSearch = search.trim() !== '';
+  const open = found.filter(({ tone }) => tone !== 'good').length;
+  const isSearch = query.value.trim() !== '';
   const shown = showsAll.value ? all : all.slice(0, MAX_INITIAL_PROBLEMS);
   // Always render this element. If the element were removed while hovered, the browser would never send `pointerleave`.
   return (
@@ -49,7 +48,7 @@ export function Attention() {
           {open === 0 && !isSearch && <NoProblems />}
           <ul class="troubles">
             {shown.map((problem) => (
-              <ProblemLine key={problem.id} problem={problem} />
+              <ProblemLine key={problem.id} problem={problem} isFrozen={isFrozen} />
             ))}
           </ul>
           {shown.length < all.length && (
@@ -121,11 +120,18 @@ function waitText(waiting: number): string {
   return waiting === 1 ? '1 waiting for' : `${numberText(waiting)} waiting for up to`;
 }
 
-function ProblemLine({ problem }: { problem: Problem }) {
+function ProblemLine({ problem, isFrozen }: { problem: Problem; isFrozen: boolean }) {
   const { tone, state, kind, namespace, since, sentence, affected, action, command } = problem;
   const subjects = subjectsOf(problem);
+  const line = useRef<HTMLLIElement>(null);
+  // A problem that has ended has less text. The buttons below it must not move.
+  useLayoutEffect(() => {
+    if (!line.current) return;
+    const { height } = line.current.getBoundingClientRect();
+    line.current.style.minHeight = isFrozen ? `${String(height)}px` : '';
+  });
   return (
-    <li>
+    <li ref={line}>
       <State tone={tone}>{state}</State>
       <div class="what">
         {subjects.map((one, index) => (

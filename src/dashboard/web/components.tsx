@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { processName } from '../../diagnosis/holder/name.ts';
 import type { Restart } from '../../diagnosis/holder/restart.ts';
 import { stateInView, type HolderState } from '../../diagnosis/holder/state.ts';
-import type { Tone } from '../shared/messages.ts';
+import type { Subject, Tone } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { EntryView } from '../../inspect/views.ts';
 import { hashOf } from './route.ts';
@@ -73,6 +73,14 @@ export function Process({
       </a>{' '}
       <Liveness state={stateInView(entry, restart)} />
     </>
+  );
+}
+
+export function LockLink({ lock }: { lock: Omit<Subject, 'kind'> }) {
+  return (
+    <a class="link" href={hashOf({ ...lock, kind: 'lock' })}>
+      {printable(lock.name)}
+    </a>
   );
 }
 

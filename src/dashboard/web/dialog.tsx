@@ -99,7 +99,8 @@ function RepairDialog({ first }: { first: Action }) {
   return (
     <dialog ref={box} aria-labelledby="asking" onClose={() => (openAction.value = undefined)}>
       <h2 id="asking">
-        {first.label} <small>{printable(action.target)}</small>
+        <span title={printable(first.label)}>{printable(first.label)}</span>{' '}
+        <small title={printable(action.target)}>{printable(action.target)}</small>
       </h2>
       <p class="scope">
         In <b>{target.value.context}</b> as {target.value.user} · namespace {action.namespace}
@@ -165,6 +166,16 @@ function RepairDialog({ first }: { first: Action }) {
         <button type="button" onClick={() => box.current?.close()}>
           {outcome || isConfirmed ? 'Close' : 'Cancel'}
         </button>
+        {outcome?.isExpired && (
+          <button
+            type="button"
+            class="main"
+            disabled={!isLive.value}
+            onClick={() => setAction({ ...action })}
+          >
+            Review again
+          </button>
+        )}
         {question?.first && !outcome && <ActionButton action={question.first} isMain />}
         {!outcome && (needsInput || id !== undefined) && (
           <button
@@ -173,7 +184,7 @@ function RepairDialog({ first }: { first: Action }) {
             class={question?.first ? '' : isRisky ? 'main risky' : 'main'}
             disabled={isBusy || !isLive.value}
           >
-            {needsInput ? 'Continue' : label}
+            <span>{needsInput ? 'Continue' : printable(label)}</span>
           </button>
         )}
       </footer>
@@ -209,6 +220,7 @@ function useRepair(action: Action) {
       decline(open.current);
       open.current = undefined;
       setQuestion(undefined);
+      setOutcome(undefined);
     },
     [action],
   );

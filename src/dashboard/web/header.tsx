@@ -29,6 +29,7 @@ export function Header() {
       if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey) return;
       event.preventDefault();
       field.current?.focus();
+      field.current?.select();
     };
     addEventListener('keydown', press);
     return () => removeEventListener('keydown', press);
@@ -60,7 +61,7 @@ export function Header() {
         }}
         onKeyDown={(event) => {
           if (event.isComposing) return;
-          if (event.key === 'Enter') openFirstRow();
+          if (event.key === 'Enter') void openFirstRow();
           else if (event.key === 'ArrowDown') focusFirstRow();
           else if (event.key === 'Escape') {
             query.value = '';

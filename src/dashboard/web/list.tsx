@@ -1,18 +1,19 @@
 import { computed, signal } from '@preact/signals';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { keyOf, KINDS, type ServerSearchResult, type Kind, type Row } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { usePolling, useHover, useScrollAnchor } from './hooks.ts';
 import { Age, Copy, State } from './components.tsx';
+import { useRestoredPosition } from './position.ts';
 import { request } from './requests.ts';
 import { hashOf } from './route.ts';
+import { lockNamesIn, search } from './search.ts';
 import {
   countsOf,
-  matcherOf,
+  keepOrder,
   refreshInPlace,
   visibleRange,
   withRows,
-  lockNamesIn,
   type Rows,
 } from './shown-rows.ts';
 import {
@@ -43,13 +44,15 @@ const all = computed((): Rows => {
   return found.length === 0 ? rows.value : withRows(rows.value, found);
 });
 
+function findOnServers(wanted: string): Promise<ServerSearchResult> {
+  const names = new Set([wanted, ...lockNamesIn(wanted)].filter(Boolean));
+  return request<ServerSearchResult>(['found', ...[...names].slice(0, MAX_NAMES)]);
+}
+
 /** Polls the lock servers for the current search while the list is shown. */
 function useServerSearch(): void {
   const wanted = hasServers.value ? query.value.trim() : '';
-  const find = (): Promise<ServerSearchResult> => {
-    const names = new Set([wanted, ...lockNamesIn(wanted)].filter(Boolean));
-    return request<ServerSearchResult>(['found', ...[...names].slice(0, MAX_NAMES)]);
-  };
+  const find = (): Promise<ServerSearchResult> => findOnServers(wanted);
   const found = usePolling(wanted, find, SEARCH_SERVERS_EVERY_MS, DEBOUNCE_MS) ?? NO_RESULTS;
   useEffect(() => {
     served.value = found;
@@ -59,10 +62,10 @@ function useServerSearch(): void {
 const selectedKind = signal<Kind | undefined>(undefined);
 const isSearch = computed(() => query.value.trim() !== '');
 const matching = computed(() => {
-  const matches = matcherOf(query.value);
-  return [...all.value.values()].filter(
-    (row) => isInSelectedNamespace(row) && (isSearch.value || !row.isPast) && matches(row),
+  const listed = [...all.value.values()].filter(
+    (row) => isInSelectedNamespace(row) && (isSearch.value || !row.isPast),
   );
+  return search(listed, query.value);
 });
 const counts = computed(() => countsOf(matching.value));
 const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast }) => !isPast)));
@@ -83,9 +86,18 @@ export function focusFirstRow(): void {
   isFocusRequested.value = true;
 }
 
-export function openFirstRow(): void {
+export async function openFirstRow(): Promise<void> {
+  const wanted = query.value.trim();
+  if (wanted === '') return;
+  // The best match may be on a lock server that has not been queried yet.
+  if (hasServers.value && found.value[0]?.name !== wanted) {
+    const { hash } = location;
+    const result = await findOnServers(wanted).catch(() => NO_RESULTS);
+    if (query.value.trim() !== wanted || location.hash !== hash) return;
+    served.value = result;
+  }
   const [first] = found.value;
-  if (first && isSearch.value) location.hash = hashOf(first);
+  if (first) location.hash = hashOf(first);
 }
 
 /** The media query for the narrow layout. This query and the row heights below must match page.css. */
@@ -141,7 +153,7 @@ function KindButton({
 /** Renders only the visible rows. The rows do not move while the pointer is over the table. */
 function Table({ isNear }: { isNear: boolean }) {
   const list = useRef<HTMLDivElement>(null);
-  const frozen = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);
+  const rendered = useRef<{ choice: string; order: readonly Row[]; to: number }>(null);
   const { isOver, over } = useHover();
   const [, redraw] = useState(0);
   useEffect(() => {
@@ -160,10 +172,13 @@ function Table({ isNear }: { isNear: boolean }) {
   }, []);
 
   const choice = `${selectedKind.value ?? ''} ${selectedNamespace.value} ${query.value}`;
-  const last = frozen.current?.choice === choice ? frozen.current.rows : [];
-  const isFrozen = isOver && last.length > 0;
-  const order = isFrozen ? last : found.value;
-  frozen.current = { choice, rows: order };
+  const last = rendered.current?.choice === choice ? rendered.current : null;
+  const isFrozen = isOver && last !== null;
+  const order = useMemo(
+    () => (isFrozen ? keepOrder(last.order, found.value, last.to) : found.value),
+    [isFrozen, found.value],
+  );
+  useRestoredPosition(true);
   useScrollAnchor(isNear && order.length > 0, () => list.current);
   const wantsFocus = isFocusRequested.value;
   useEffect(() => {
@@ -176,6 +191,7 @@ function Table({ isNear }: { isNear: boolean }) {
   const height = heightOf();
   const above = -(list.current?.getBoundingClientRect().top ?? 0);
   const { from, to } = visibleRange(order.length, height, above, innerHeight);
+  rendered.current = { choice, order, to };
   const seen = order.slice(from, to);
   const shown = isFrozen ? refreshInPlace(seen, all.value) : seen;
   return (

@@ -6,7 +6,7 @@ import { endReservation } from '../../diagnosis/holder/remedy.ts';
 import type { Restart } from '../../diagnosis/holder/restart.ts';
 import { stateInView } from '../../diagnosis/holder/state.ts';
 import { editText } from '../../protocol/edited-reservation.ts';
-import { parseTimestamp, type Page } from '../shared/messages.ts';
+import { parseTimestamp, permitsInUse, type Page } from '../shared/messages.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
 import { metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { counted, durationText } from '../../cli-runtime/output/text.ts';
@@ -41,7 +41,7 @@ export function LockSection({
       <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
         {permits && (
           <p>
-            {permits.held} of {permits.limit} permits are in use
+            {permitsInUse(permits)}
             {permits.resized && `; its clients are configured with ${String(permits.stated)}`}.
           </p>
         )}

@@ -6,6 +6,7 @@ import { Dialog } from './dialog.tsx';
 import { Header } from './header.tsx';
 import { List } from './list.tsx';
 import { PanelSection } from './panel-section.tsx';
+import { trackPositions } from './position.ts';
 import { isLive, isLoaded, listen, route, shownName, target } from './store.ts';
 import { SubjectPage } from './subject-page.tsx';
 
@@ -44,6 +45,7 @@ effect(() => {
   const parts = [shownName.value, context && `${context} as ${user}`, 'leasehold'];
   document.title = parts.filter(Boolean).join(' · ');
 });
+trackPositions();
 // Connect before rendering, so that the first response loads in parallel.
 listen();
 render(<App />, document.body);

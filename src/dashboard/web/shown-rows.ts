@@ -1,5 +1,4 @@
-import { unlessThrown } from '../../util/errors.ts';
-import { keyOf, type Kind, type LeaseUpdate, type Row } from '../shared/messages.ts';
+import { keyOf, type Kind, type LeaseUpdate, type Problem, type Row } from '../shared/messages.ts';
 
 /** Rows by key, sorted by name so that a state change does not move a row. */
 export type Rows = ReadonlyMap<string, Row>;
@@ -32,27 +31,43 @@ function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Refreshes the rows without moving them, for use while the pointer is over the list. New rows are not added. */
-export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
-  const gone = {
-    state: 'gone',
-    tone: 'quiet',
-    who: '',
-    until: undefined,
-    since: null,
-    waiting: 0,
-    nextRun: undefined,
-  } as const;
-  return shown.map((row) => rows.get(keyOf(row)) ?? { ...row, ...gone });
+/**
+ * Updates the order of the list while the pointer is over it. New rows are appended.
+ *
+ * @param fixed - the number of rows that must not move. They stay even if they are gone.
+ */
+export function keepOrder(shown: readonly Row[], latest: readonly Row[], fixed: number): Row[] {
+  const added = new Map(latest.map((row) => [keyOf(row), row]));
+  const kept = shown.filter((row, index) => added.delete(keyOf(row)) || index < fixed);
+  return [...kept, ...added.values()];
 }
 
-/** Updates a list without reordering it, for use while the pointer is over the list. New items are appended. */
-export function mergeInPlace<Line extends { readonly id: string }>(
-  shown: readonly Line[],
-  latest: readonly Line[],
-): Line[] {
-  // A Map keeps a key at its first position, so updated items do not move.
-  return [...new Map([...shown, ...latest].map((line) => [line.id, line])).values()];
+/** Returns the current state of each row that {@link keepOrder} has kept. */
+export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
+  const gone = { state: 'gone', tone: 'quiet', who: '', since: null, waiting: 0 } as const;
+  return shown.map((row) => {
+    const { kind, namespace, name, lease } = row;
+    return rows.get(keyOf(row)) ?? { kind, namespace, name, lease, searchTerms: '', ...gone };
+  });
+}
+
+/** Updates the problems without moving them, for use while the pointer is over a list. New problems are appended. */
+export function mergeInPlace(shown: readonly Problem[], latest: readonly Problem[]): Problem[] {
+  // A Map keeps a key at its first position.
+  return [...new Map([...shown.map(unlisted), ...latest].map((one) => [one.id, one])).values()];
+}
+
+/** The placeholder of a problem that has left the list. Its cause may remain, so it is not called resolved. */
+function unlisted({ id, kind, namespace, name, lease, locks }: Problem): Problem {
+  return {
+    ...{ id, kind, namespace, name, lease, ...(locks && { locks }) },
+    tone: 'quiet',
+    state: 'cleared',
+    since: null,
+    sentence: 'This no longer needs attention.',
+    affected: '',
+    remedy: '',
+  };
 }
 
 export function countsOf(rows: Iterable<Row>): Readonly<Partial<Record<Kind, number>>> {
@@ -89,64 +104,4 @@ export function visibleRange(
   const last = Math.ceil((above + window) / height) + OVERSCAN_ROWS;
   const from = Math.min(count, Math.max(0, first));
   return { from, to: Math.max(from, Math.min(count, last)) };
-}
-
-/** A shorter name would occur in too many lines by chance, so it must be quoted or follow the word `lock`. */
-const MIN_NAME_LENGTH_IN_LINE = 3;
-
-/** The type before a name, as in `pod/web-0` or `lock:invoices`. */
-const TYPE = /^(?:pods?|po|leases?(?:\.coordination\.k8s\.io)?|lock|election|job|session)[/:]/;
-const ENDS_IN_NAME = /[\p{L}\p{N}._-]$/u;
-const CONTINUES_NAME = /^(?:[\p{L}\p{N}_-]|[./:#@][\p{L}\p{N}])/u;
-
-/**
- * Returns a filter that matches any substring of a lock, Lease, process, Pod, session or attempt name. A pasted log
- * line matches the locks that it mentions, and a row of `kubectl get pods` those of its Pod.
- */
-export function matcherOf(query: string): (row: Row) => boolean {
-  const line = query.trim().toLowerCase();
-  if (line === '') return () => true;
-  const wanted = line.replace(TYPE, '');
-  const columns = line.split(/\s+/).map((word) => word.replace(TYPE, ''));
-  // The Pod's name precedes the column READY, also with `--all-namespaces`.
-  const pod = columns[columns.findIndex((word) => /^\d+\/\d+$/.test(word)) - 1];
-  return (row) => {
-    const text = textOf(row);
-    if (text.includes(line) || text.includes(wanted)) return true;
-    if (pod !== undefined && text.split(/[\s,/]/).includes(pod)) return true;
-    return [row.name, row.lease].some((name) => mentions(line, name.toLowerCase()));
-  };
-}
-
-function mentions(line: string, name: string): boolean {
-  if (line.includes(JSON.stringify(name))) return true;
-  for (let at = line.indexOf(name); at !== -1 && name !== ''; at = line.indexOf(name, at + 1)) {
-    const [before, after] = [line.slice(0, at), line.slice(at + name.length)];
-    const isMarked = name.length >= MIN_NAME_LENGTH_IN_LINE || /\block[ =]$/.test(before);
-    if (isMarked && !ENDS_IN_NAME.test(before) && !CONTINUES_NAME.test(after)) return true;
-  }
-  return false;
-}
-
-/** Returns the parts of a line that could be names of locks, the most likely first. */
-export function lockNamesIn(line: string): string[] {
-  const [, quoted] = /"lock":\s*("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
-  const logged = quoted && unlessThrown(() => JSON.parse(quoted) as string);
-  // Trailing punctuation is never part of a name.
-  const words = line.split(/[^\p{L}\p{N}._/:@#-]+/u).map((word) => word.replace(/[.:/]+$/, ''));
-  return [...(logged ? [logged] : []), line.replace(TYPE, ''), ...words];
-}
-
-const texts = new WeakMap<Row, string>();
-
-function textOf(row: Row): string {
-  let text = texts.get(row);
-  if (text === undefined) {
-    const { name, lease, namespace, who, searchTerms } = row;
-    text = [`${namespace}/${name}`, `${namespace}/${lease}`, who, searchTerms]
-      .join('\n')
-      .toLowerCase();
-    texts.set(row, text);
-  }
-  return text;
 }

@@ -158,7 +158,6 @@ export function listen(): void {
   addEventListener('hashchange', () => {
     queueQuery.value = FIRST_QUEUE_PAGE;
     route.value = routeOf(location.hash);
-    scrollTo(0, 0);
   });
   setInterval(() => (clock.value = Date.now() + offset), 1_000);
   update();

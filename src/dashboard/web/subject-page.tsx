@@ -16,9 +16,10 @@ import {
 } from '../shared/messages.ts';
 import { textOf } from '../../util/errors.ts';
 import { listed, printable } from '../../cli-runtime/output/text.ts';
-import type { DeadlockView, EventView, HolderView } from '../../inspect/views.ts';
+import type { DeadlockView, HolderView } from '../../inspect/views.ts';
 import { ActionButton } from './dialog.tsx';
-import { Command, Facts, Timestamp, Section, State } from './components.tsx';
+import { Command, Facts, LockLink, Timestamp, Section, State } from './components.tsx';
+import { useRestoredPosition } from './position.ts';
 import { requestForSubject } from './requests.ts';
 import { hashOf } from './route.ts';
 import {
@@ -67,7 +68,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   useRequest(
     readDetails,
     (next) => (subjectDetails.value = next),
-    [...holders, ...unreadable, rows.value.get(keyOf(shown))?.state].join(),
+    [...holders, ...unreadable, rows.value.get(keyOf(shown))?.state, isLive.value].join(),
     DETAILS_POLL_INTERVAL_MS,
   );
   useEffect(() => () => (subjectDetails.value = undefined), []);
@@ -84,6 +85,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
       shownName.value = undefined;
     };
   }, [isRead, name]);
+  useRestoredPosition(isRead);
   if (!page) {
     if (error === undefined) return <p class="calm">Reading …</p>;
     return (
@@ -96,9 +98,10 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
 
   const problem = reported && !isOutdated(reported, page) ? reported : undefined;
   const deadlocked = page.deadlock && ({ state: 'deadlock', tone: 'bad' } as const);
-  const { state = 'free', tone = 'quiet' } = problem ?? deadlocked ?? row ?? page.served?.row ?? {};
+  const { state, tone } = problem ?? deadlocked ?? row ?? page.status;
   const { kind, namespace, lease } = page.subject;
-  const { events = [], damage = [] } = subjectDetails.value ?? {};
+  const details = subjectDetails.value;
+  const damage = details?.damage ?? [];
   return (
     <article>
       <a href="#/">← All</a>
@@ -146,7 +149,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           )}
         </Section>
       )}
-      <Events events={events} />
+      {details && <Events {...details} />}
     </article>
   );
 }
@@ -298,11 +301,26 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
         {members.map((member, index) => (
           <li key={member.session + member.holds.lease}>
             <div class="box">
-              <b>{printable(processName(member))}</b>
-              <small>holds {printable(member.holds.name)}</small>
+              <b>
+                <a
+                  href={hashOf({
+                    kind: 'process',
+                    namespace: member.holds.namespace,
+                    lease: member.session,
+                  })}
+                >
+                  {printable(processName(member))}
+                </a>
+              </b>
+              <small>
+                holds <LockLink lock={member.holds} />
+              </small>
             </div>
             <span class="arrow">
-              waits for <b>{printable(member.waitsFor.name)}</b>
+              waits for{' '}
+              <b>
+                <LockLink lock={member.waitsFor} />
+              </b>
               {index === last && members[0] && (
                 <small>held by {printable(processName(members[0]))}</small>
               )}
@@ -315,12 +333,16 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
 }
 
 /** Shows the object's Kubernetes Events. Unlike the timeline, they also cover the time before the dashboard started. */
-function Events({ events }: { events: readonly EventView[] | null }) {
+function Events({ events, eventsFailure }: SubjectDetails) {
   if (events?.length === 0) return null;
   return (
     <Section title="Kubernetes Events">
-      {events === null ? (
-        <p class="calm">Reading Events needs the role leasehold-viewer.</p>
+      {events === undefined ? (
+        <p class="calm">
+          {eventsFailure === undefined
+            ? 'Reading Events needs the role leasehold-viewer.'
+            : printable(sentenceOf(eventsFailure))}
+        </p>
       ) : (
         <ol class="log">
           {events.toReversed().map(({ time, reason, message, count }) => (

@@ -73,6 +73,16 @@ export class Permissions {
   }
 }
 
+/** Whether the user lacks a permission, and the API server does not merely deny everything while it starts. */
+export async function isPermanentDenial(
+  requests: Requests,
+  outcome: Outcome<unknown>,
+  limits: Pick<KubeRequest, 'deadline' | 'lane'>,
+): Promise<boolean> {
+  if (outcome.kind !== 'refused' || !lacksPermission(outcome)) return false;
+  return !hasNotLoadedRoles(outcome) && !(await isStarting(requests, limits));
+}
+
 /**
  * Checks `/readyz` to see whether the API server is still starting. Pass the lane (connection pool) of the denied
  * request, so that the check is likely to reach the same replica.

@@ -145,15 +145,20 @@ async function contend(minutes: number, locks: Record<string, [string, string]>)
   }
 }
 
-/** States that a session is renewed every 5 s. Nobody does that, so it falls silent long before its TTL ends. */
-async function missRenewals(session: string): Promise<void> {
+/** Sets annotations of a Lease, and removes those that are null. */
+async function annotate(lease: string, annotations: Record<string, string | null>): Promise<void> {
   const { transport } = await openCluster({ kubeconfig: folder('kubeconfig') });
-  const annotations = { [TIMING_ANNOTATION]: '{"v":1,"renewEveryMs":5000,"validForMs":2880000}' };
   const api = leaseApi(transport, 'default', 60_000);
-  const read = await api.get(session);
+  const read = await api.get(lease);
   const uid = read.kind === 'done' ? (read.body.metadata.uid ?? '') : '';
-  await api.patch(session, { metadata: { uid, annotations } });
+  await api.patch(lease, { metadata: { uid, annotations } });
   transport.close();
+}
+
+/** States that a session is renewed every 5 s. Nobody does that, so it falls silent long before its TTL ends. */
+function missRenewals(session: string): Promise<void> {
+  const timing = '{"v":1,"renewEveryMs":5000,"validForMs":2880000}';
+  return annotate(session, { [TIMING_ANNOTATION]: timing });
 }
 
 /** Schedules a job, and opens its page. */
@@ -609,6 +614,118 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('heading', { name: 'order-17', level: 1 }).waitFor();
   });
 
+  it('opens the best match on Enter, even from a lock server, and replaces the old search after /', async () => {
+    const first = await client('first');
+    const names = ['back-orders', 'orders', 'order-170'];
+    await Promise.all(names.map((name) => first.lock(name).acquire()));
+    await first.server('fast').lock('order-17').acquire();
+    await page.getByRole('button', { name: 'Locks 3' }).waitFor();
+    await page.getByRole('row', { name: /serving fast/ }).waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('orders');
+    await page.keyboard.press('Enter');
+    await page.locator('h1:focus').waitFor();
+    expect(await page.locator('h1').innerText()).toBe('orders');
+    await page.keyboard.press('/');
+    await page.keyboard.type('order-17');
+    expect(await page.getByRole('searchbox').inputValue()).toBe('order-17');
+    await page.keyboard.press('Enter');
+    await page.locator('h1:focus').waitFor();
+    expect(await page.locator('h1').innerText()).toBe('order-17');
+  });
+
+  it('restores the scroll position and the focus on the way back from a lock', async () => {
+    const first = await client('first');
+    const names = Array.from({ length: 80 }, (_, number) => `order-${String(number + 10)}`);
+    await Promise.all(names.map((name) => first.lock(name).acquire()));
+    await page.getByRole('button', { name: 'Locks 80' }).waitFor();
+    await page.evaluate('scrollTo(0, 2000)');
+    const all = page.getByRole('link', { name: 'All' });
+    for (const goBack of [() => page.goBack(), () => all.click()]) {
+      await page.getByRole('link', { name: 'order-62' }).click();
+      await page.getByRole('heading', { name: 'order-62' }).waitFor();
+      await goBack();
+      await page.locator('a:focus', { hasText: 'order-62' }).waitFor();
+      expect(await page.evaluate('scrollY')).toBe(2000);
+    }
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'order-62' }).waitFor();
+    await page.getByRole('searchbox').fill('order');
+    await page.getByRole('link', { name: 'order-10' }).waitFor();
+    expect(await page.evaluate('scrollY')).toBe(0);
+  });
+
+  it('links from a process to the locks that it holds and waits for', async () => {
+    const [first, second] = [await client('first'), await client('second')];
+    await first.lock('Customer/Import').acquire();
+    await second.lock('orders').acquire();
+    first
+      .lock('orders')
+      .acquire()
+      .catch(() => undefined);
+    await open('Customer/Import');
+    await page.getByRole('link', { name: 'first', exact: true }).click();
+    await page.getByRole('heading', { name: 'Process' }).waitFor();
+    for (const name of ['Customer/Import', 'orders']) {
+      await page.getByRole('link', { name }).click();
+      await page.getByRole('heading', { name, level: 1 }).waitFor();
+      await page.goBack();
+      await page.locator('a:focus', { hasText: name }).waitFor();
+    }
+  });
+
+  it('calls only a lock free, and only if it can know', async () => {
+    await using scoped = await start(false, 'default');
+    await page.goto(scoped.address);
+    await page.getByText('Live').waitFor();
+    const visit = (path: string) => page.goto(`${new URL(scoped.address).origin}/#/${path}`);
+    for (const [path, state] of [
+      ['lock/default/x', 'free'],
+      ['job/default/x', 'not found'],
+      ['served/default/stopped/x', 'unknown'],
+    ] as const) {
+      await visit(path);
+      await page.locator('.title').getByText(state).waitFor();
+    }
+    await visit('lock/shop/x');
+    await page.getByText('This dashboard shows only namespace default, not shop.').waitFor();
+  });
+
+  it('names the outage, and not a missing role, if the Events cannot be read', async () => {
+    await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
+    await open('invoices');
+    const { port } = server;
+    await server.stop();
+    await page.reload();
+    const events = page.locator('section', { hasText: 'Kubernetes Events' });
+    expect(await events.innerText()).toContain(
+      'Cannot list Events: the API server did not respond',
+    );
+    server = await ApiServer.start({ port, state: server.state() });
+    await events.waitFor({ state: 'detached' });
+  });
+
+  it('explains that a dialog has expired, and shows it again with what was typed', async () => {
+    const cluster = await openCluster({ kubeconfig: folder('kubeconfig') });
+    const clock = Object.create(cluster.clock) as typeof cluster.clock;
+    const timers = vi.spyOn(clock, 'schedule');
+    await using timed = await serveDashboard({ ...cluster, clock }, { folder: folder('page') });
+    await page.goto(timed.address);
+    const job = await startJob('report');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('Scheduled runs are skipped').waitFor();
+    await dialog.getByRole('textbox').fill('migration');
+    timers.mock.calls.find(([delay]) => delay === 600_000)?.[1]();
+    await dialog.getByRole('button', { name: 'Pause' }).click();
+    await dialog.getByText('a dialog expires after 10 minutes').waitFor();
+    expect(await job.status()).toMatchObject({ paused: false });
+    await dialog.getByRole('button', { name: 'Review again' }).click();
+    await dialog.getByRole('button', { name: 'Pause' }).click();
+    await dialog.getByText('Done', { exact: true }).waitFor();
+    expect(await job.status()).toMatchObject({ paused: true, pausedReason: 'migration' });
+  });
+
   it('opens an address with the name that applications use, and explains an invalid one', async () => {
     await (await client('first')).lock('Customer Import').acquire();
     const { origin } = new URL(dashboard.address);
@@ -621,10 +738,10 @@ needs(BROWSER).describe('the dashboard', () => {
       .waitFor();
   });
 
-  it('wraps long names and reasons in a narrow window', async () => {
-    await page.setViewportSize({ width: 400, height: 800 });
+  it('wraps long names and reasons in a narrow window, and keeps the warning of a dialog in sight', async () => {
+    await page.setViewportSize({ width: 400, height: 600 });
     const name = 'n'.repeat(200);
-    const owner = `ip-10-0-0-1.${'eu-central-1.'.repeat(3)}compute.internal`;
+    const owner = `ip-10-0-0-1.${'eu-central-1.'.repeat(13)}compute.internal`;
     const reason = `https://ci.example/${'runs/'.repeat(40)}`;
     const flags = [
       '--owner',
@@ -646,10 +763,13 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('More', { exact: true }).click();
     expect(await overflow('html')).toBe(0);
     await page.getByRole('button', { name: /^Take from a reservation/ }).click();
-    await page
-      .getByRole('dialog')
-      .getByText(/^WARNING/)
-      .waitFor();
+    const dialog = page.getByRole('dialog');
+    const risk = await dialog.getByText('Two processes might use the lock at once.').boundingBox();
+    const warning = await dialog.getByText(/^WARNING/).boundingBox();
+    const footer = await dialog.locator('footer').boundingBox();
+    expect(risk?.y).toBeGreaterThan(0);
+    // At least five lines of the warning are above the buttons.
+    expect((footer?.y ?? NaN) - (warning?.y ?? NaN)).toBeGreaterThan(5 * 23);
     expect(await overflow('dialog')).toBe(0);
   });
 
@@ -847,6 +967,28 @@ needs(BROWSER).describe('the dashboard', () => {
       expect(Math.abs((after?.y ?? NaN) - (before?.y ?? NaN))).toBeLessThanOrEqual(1);
     },
   );
+
+  it('keeps the rows under a resting mouse pointer in place and true', async () => {
+    await contend(24 * 60, { invoices: ['first', 'second'], orders: ['third', 'fourth'] });
+    const problems = page.locator('.troubles li');
+    const buttons = problems.getByRole('button', { name: 'Delete the Pod' });
+    await buttons.nth(1).waitFor();
+    const name = await problems.first().locator('.what a').innerText();
+    await page.getByRole('row', { name: /invoices/ }).hover();
+    const before = await buttons.last().boundingBox();
+    // Without a waiter, a long hold needs no attention, but it is not resolved either.
+    const waiter = `queue.leasehold.dev/0a${name === 'orders' ? 'fourth' : 'second'}-1`;
+    await annotate(name, { [waiter]: null });
+    await (await client('fifth')).lock('added').acquire();
+    await problems.first().getByText('This no longer needs attention.').waitFor();
+    await page.getByRole('heading', { name: 'Needs attention 1' }).waitFor();
+    expect((await buttons.boundingBox())?.y).toBeCloseTo(before?.y ?? NaN, 0);
+    const names = () => page.locator('.rows .name').allInnerTexts();
+    await expect.poll(names).toEqual(['invoices', 'orders', 'added']);
+    await page.getByRole('searchbox').hover();
+    await expect.poll(names).toEqual(['added', 'invoices', 'orders']);
+    await expect.poll(() => problems.count()).toBe(1);
+  });
 
   it('resumes showing new locks after a search has hidden the row under the mouse pointer', async () => {
     const first = await client('first');

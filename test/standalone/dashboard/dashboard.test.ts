@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { hashOf, routeOf } from '../../../src/dashboard/web/route.ts';
+import { lockNamesIn, search } from '../../../src/dashboard/web/search.ts';
 import {
   applyUpdate,
   mergeInPlace,
-  matcherOf,
+  keepOrder,
   slowest,
   refreshInPlace,
   visibleRange,
@@ -201,6 +202,48 @@ describe("the dashboard's problem list", () => {
     expect(problemsAt(NOW + 20_000)).toMatchObject([free]);
     expect(problemsAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
   });
+
+  it.each([
+    ['1 of 1 permit is in use.', { mode: 'permit', weight: 1, of: 1 }, ['b']],
+    ['2 of 3 permits are in use.', { mode: 'permit', weight: 1, of: 3 }, ['b', 'c']],
+    ['b, c hold it.', { mode: 'shared' }, ['b', 'c']],
+  ])('describes a resolved problem as "%s"', (sentence, fields, holders) => {
+    const model = new ViewModel();
+    const sessions = ['a', 'b', 'c'].map((name) => session(name));
+    refresh(model, NOW, ...sessions, lock('x', ['a', 700], ['b', 600]));
+    const entries = holders.map(
+      (name) => [`holder/0${name}-2`, entry(`${name}-0a`, fields)] as const,
+    );
+    const after = refresh(model, NOW, ...sessions, lockLease('x', Object.fromEntries(entries)));
+    expect(after.troubles).toMatchObject([{ state: 'resolved', sentence }]);
+  });
+
+  it('does not report a problem as just resolved if it was last seen before the page was closed', () => {
+    const model = new ViewModel();
+    const stuck = [session('a'), session('b'), lock('x', ['a', 700], ['b', 600])];
+    expect(refresh(model, NOW, ...stuck).troubles).toHaveLength(1);
+    expect(refresh(model, NOW + 3_600_000).troubles).toEqual([]);
+  });
+});
+
+describe('the state on a page', () => {
+  const stateOf = (kind: string, name: string, ...leases: Lease[]) =>
+    pageOf(snapshotOf(leases), parseSubject([kind, 'ns', name]), []).status.state;
+
+  it.each(['job', 'election', 'process', 'server', 'state', 'shards'])(
+    'is "not found" for the kind %s without a Lease',
+    (kind) => expect(stateOf(kind, 'x')).toBe('not found'),
+  );
+
+  it('is "free" for a lock without a Lease', () => {
+    expect(stateOf('lock', 'x')).toBe('free');
+  });
+
+  it('is "held" for a shard, which has no row of its own', () => {
+    const leases = [session('a'), lock('db.shard-1', ['a', 9]), lock('db.members', ['a', 9])];
+    expect(stateOf('lock', 'db.shard-1', ...leases)).toBe('held');
+    expect(stateOf('shards', 'db', ...leases)).toBe('held');
+  });
 });
 
 it('a released lock stays in the list for a minute, and remains searchable afterwards', () => {
@@ -371,7 +414,7 @@ describe('the list', () => {
   it('can be searched by name, hashed name, Pod, session or a whole log line', () => {
     const wanted = row('orders/17', { lease: 'orders-17-0d2162c13cf8cad7' });
     const finds = (query: string) =>
-      [wanted, row('17', { searchTerms: '', who: '' })].filter(matcherOf(query));
+      search([wanted, row('17', { searchTerms: '', who: '' })], query);
     expect(finds('Orders/17')).toEqual([wanted]);
     expect(finds('0d2162c1')).toEqual([wanted]);
     expect(finds('x2kq4')).toEqual([wanted]);
@@ -390,24 +433,66 @@ describe('the list', () => {
     ['pod/web-0', 'monthly-invoices'],
     ['web-0   1/1     Running   0          5m', 'monthly-invoices'],
     ['ns   web-0   1/1     Running   0          5m', 'monthly-invoices'],
+    ['[pod/web-0/app] still waiting', 'monthly-invoices'],
+    ['web-0 app still waiting', 'monthly-invoices'],
+    ['{"pod":"web-0","message":"still waiting"}', 'monthly-invoices'],
+    ['[pod/mailer/app] still waiting', 'other'],
+    ['mailer   0/1     Pending   0          5m', 'other'],
     ['ns/monthly-invoices', 'monthly-invoices'],
     ['lock:monthly-invoices', 'monthly-invoices'],
   ])('finds only the right lock for %s', (query, name) => {
     const all = [
       ...['Customer Import', 'report#7', 'report', 'db'].map((one) => row(one)),
       row('monthly-invoices', { who: 'web-0' }),
-      row('other', { who: 'web-1' }),
+      row('other', { who: 'web-1', searchTerms: 'mailer' }),
     ];
-    expect(all.filter(matcherOf(query)).map((one) => one.name)).toEqual([name]);
+    expect(search(all, query).map((one) => one.name)).toEqual([name]);
+  });
+
+  it.each([
+    ['orders', [row('Orders'), row('orders')]],
+    ['orders', [row('back-orders'), row('orders')]],
+    ['ns/orders', [row('ns/orders-eu'), row('orders')]],
+    ['lock:orders', [row('back-orders'), row('orders')]],
+    ['137', [row('account-1370'), row('account-137')]],
+    ['137', [row('account-136', { searchTerms: '0a-137' }), row('account-1370')]],
+    ['137', [row('A', { lease: 'a-0d137c' }), row('account-1370')]],
+    ['137', [row('a', { searchTerms: '0a-137' }), row('b', { who: 'web-137' })]],
+    ['billing', [row('a', { namespace: 'billing' }), row('monthly-billing')]],
+    ['billing', [row('billing-0-1f9a', { kind: 'process' }), row('monthly-billing')]],
+    ['pod/web-1', [row('a', { who: 'web-10' }), row('b', { searchTerms: 'web-1' })]],
+    ['cleanup is waiting for lock orders', [row('cleanup'), row('orders')]],
+    ['{"job":"cleanup","lock":"orders"}', [row('cleanup'), row('orders')]],
+    ['[pod/web-0/app] waiting for orders', [row('a', { who: 'web-0' }), row('orders')]],
+  ])('ranks the better match for %s first (case %#)', (query, rows) => {
+    expect(search(rows, query)).toEqual(rows.toReversed());
+  });
+
+  it('queries the lock servers first for the name after the word lock', () => {
+    const line = `${'a word '.repeat(10)}for lock order-17: held by web-0`;
+    expect(lockNamesIn(line).slice(0, 2)).toContain('order-17');
+  });
+
+  it('finds the waiter of exactly this name before those that begin with it', () => {
+    const waiters = ['w10', 'w11', 'w1'].map((name): [string, number] => [name, 5]);
+    const snapshot = snapshotOf([
+      ...waiters.map(([name]) => session(name)),
+      lock('x', ['a', 9], ...waiters),
+    ]);
+    const { queue } = pageOf(snapshot, parseSubject(['lock', 'ns', 'x']), [], {
+      from: 0,
+      search: 'w1',
+    });
+    expect(queue.waiters.map(({ position }) => position)).toEqual([3, 1, 2]);
   });
 
   it('finds a lock by any waiter, and a lock that is only named like a shard', () => {
     const waiters = Array.from({ length: 60 }, (_, n): [string, number] => [`w${String(n)}`, 5]);
     const all = rowsOf(snapshotOf([lock('db.shard-1', ['a', 9], ...waiters)]));
     for (const query of ['w59', 'db.shard-1'])
-      expect(all.filter(matcherOf(query))).toMatchObject([{ kind: 'lock', name: 'db.shard-1' }]);
+      expect(search(all, query)).toMatchObject([{ kind: 'lock', name: 'db.shard-1' }]);
     const shards = rowsOf(snapshotOf([lock('db.shard-1', ['a', 9]), lock('db.members', ['a', 9])]));
-    expect(shards.filter(matcherOf('db.shard-1'))).toMatchObject([{ kind: 'shards', name: 'db' }]);
+    expect(search(shards, 'db.shard-1')).toMatchObject([{ kind: 'shards', name: 'db' }]);
   });
 
   it('finds the locks with long-waiting callers, sorted by descending wait time', () => {
@@ -457,13 +542,30 @@ describe('the list', () => {
     expect(applyUpdate(after, { ...news, rows: [], gone: [] })).toBe(after);
   });
 
-  it('keeps existing problems in place, and appends new problems', () => {
-    const line = (id: string, text = '') => ({ id, text });
-    const latest = [line('new'), line('b', 'changed')];
-    expect(mergeInPlace([line('a'), line('b')], latest)).toEqual([
-      line('a'),
-      line('b', 'changed'),
-      line('new'),
+  it('appends new rows under the mouse pointer, and keeps rows that are gone only down to the end of the window', () => {
+    const shown = ['b', 'c', 'd', 'e'].map((name) => row(name));
+    const latest = ['a', 'c', 'e'].map((name) => row(name));
+    expect(keepOrder(shown, latest, 2).map(({ name }) => name)).toEqual(['b', 'c', 'e', 'a']);
+  });
+
+  it('offers no unlock command for a Terraform state that is gone', () => {
+    const locked = row('a', { kind: 'terraform', command: 'terraform force-unlock 1' });
+    expect(refreshInPlace([locked], mapOf(locked))[0]).toHaveProperty('command');
+    expect(refreshInPlace([locked], mapOf())[0]).not.toHaveProperty('command');
+  });
+
+  it('keeps the place of a problem that has ended without its button, and appends new problems', () => {
+    const stuck = (...names: string[]) =>
+      troubles(
+        session('a'),
+        session('b'),
+        ...names.map((one) => lock(one, ['a', 700], ['b', 600])),
+      );
+    const merged = mergeInPlace(stuck('x', 'y'), stuck('new', 'y'));
+    expect(merged.map(({ name, state, action }) => [name, state, action?.repair])).toEqual([
+      ['x', 'cleared', undefined],
+      ['y', 'held long', 'delete-pod'],
+      ['new', 'held long', 'delete-pod'],
     ]);
   });
 

@@ -6,6 +6,10 @@ import { servedSubject } from '../../../src/dashboard/server/subjects.ts';
 import { podsIn, type Pod } from '../../../src/diagnosis/server-pods.ts';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
+import { ViewModel } from '../../../src/dashboard/server/view-model.ts';
+import { EMBEDDED_SERVER } from '../../../src/diagnosis/lock-servers.ts';
+import { factsOf } from '../../../src/inspect/facts.ts';
+import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
 import { LeaseholdError } from '../../../src/index.ts';
@@ -13,7 +17,15 @@ import type { AdminQuery } from '../../../src/lock-server/server/messages.ts';
 import { membersOf, serviceNames } from '../../../src/lock-server/server/service-names.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { AT, entry, lease, lock, snapshotOf, session as sessionLease } from '../support/leases.ts';
+import {
+  AT,
+  ago,
+  entry,
+  lease,
+  lock,
+  snapshotOf,
+  session as sessionLease,
+} from '../support/leases.ts';
 
 /** Builds the Leases of a lock service that has a single server process. That process owns all partitions. */
 function serving(name: string): Lease[] {
@@ -81,6 +93,34 @@ describe('the Pod status of a lock server', () => {
           '1 of 3 servers is running. If it stops, locks are unavailable until another server starts. Pod orders-c does not start: ImagePullBackOff.',
       },
     ]);
+  });
+});
+
+describe('a new lock server without partitions', () => {
+  const creationTimestamp = ago(1);
+  const leases = serving('orders').map((one) => ({
+    ...one,
+    metadata: { ...one.metadata, creationTimestamp },
+  }));
+  const starting = leases.slice(0, 3);
+  const statesAt = (model: ViewModel, ms: number, all: readonly Lease[]) => {
+    model.updateProblems(new Snapshot(all.map(factsOf), AT + ms), EMPTY_POD_CONTEXT);
+    return model.problems.map(({ state }) => state);
+  };
+
+  it('is no problem, and so is never resolved, if it gets them within seconds', () => {
+    const model = new ViewModel();
+    const embedded = leases.map((one, index) =>
+      index === 0 ? { ...one, spec: { ...one.spec, holderIdentity: EMBEDDED_SERVER } } : one,
+    );
+    expect(statesAt(model, 0, starting)).toEqual([]);
+    expect(statesAt(model, 1_000, embedded)).toEqual([]);
+  });
+
+  it('is a problem if that lasts', () => {
+    const model = new ViewModel();
+    statesAt(model, 0, starting);
+    expect(statesAt(model, 5_000, starting)).toEqual(['partial']);
   });
 });
 

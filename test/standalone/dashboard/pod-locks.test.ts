@@ -9,7 +9,7 @@ import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { parseSubject } from '../../../src/dashboard/server/subjects.ts';
 import { History } from '../../../src/dashboard/server/timeline.ts';
 import type { Row } from '../../../src/dashboard/shared/messages.ts';
-import { matcherOf } from '../../../src/dashboard/web/shown-rows.ts';
+import { search } from '../../../src/dashboard/web/search.ts';
 import { factsOf, type Facts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { Change } from '../../../src/inspect/views.ts';
@@ -72,7 +72,7 @@ describe("Pod locks in the dashboard's list", () => {
     expect(rows).toMatchObject([
       { state: 'held', who: 'Pod holder', until: 'until it ends', waiting: 300 },
     ]);
-    expect(rows.filter(matcherOf('backup-299'))).toEqual(rows);
+    expect(search(rows, 'backup-299')).toEqual(rows);
   });
 
   it('lists a lock that has no Lease while gated Pods wait for it', () => {

@@ -9,7 +9,7 @@ import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import { actionsOf } from '../../../src/dashboard/server/actions.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { ViewModel } from '../../../src/dashboard/server/view-model.ts';
-import { matcherOf } from '../../../src/dashboard/web/shown-rows.ts';
+import { search } from '../../../src/dashboard/web/search.ts';
 import { EMBEDDED_SERVER } from '../../../src/diagnosis/lock-servers.ts';
 import { statusReader } from '../../../src/inspect/status-reader.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
@@ -306,7 +306,7 @@ describe('a reservation', () => {
     const permit = holder('a-1', { ...OF_ALICE, mode: 'permit', weight: 1, of: 3 });
     const rows = rowsOf(snapshotOf(lock('x', permit), RESERVED));
     for (const query of ['alice', 'demo'])
-      expect(rows.filter(matcherOf(query))).toMatchObject([{ name: 'x' }]);
+      expect(search(rows, query)).toMatchObject([{ name: 'x' }]);
   });
 
   it.each([

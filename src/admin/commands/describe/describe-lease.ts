@@ -25,12 +25,14 @@ export async function describeLease(
   const { snapshot, facts } = found;
   const { at } = snapshot;
   const view = snapshot.view(facts);
-  const [all, pods] = await Promise.all([
+  const [{ events: all, eventsFailure }, pods] = await Promise.all([
     found.events(),
     readPods(cluster.transport, cluster.namespace, podsOf(view)),
   ]);
   const nodes = new Map([...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : [])));
   const events = all?.slice(-MAX_EVENTS);
+  // JSON has no field for the cause.
+  if (output === 'json' && eventsFailure !== undefined) printMessage(printable(eventsFailure));
   await printLines(
     output === 'json'
       ? jsonLines({
@@ -42,6 +44,7 @@ export async function describeLease(
       : description(view, {
           nodes,
           events,
+          eventsFailure,
           at,
           problems: await readProblems(cluster, found, pods),
         }),

@@ -275,13 +275,15 @@ function otherFields(view: OtherView): Field[] {
 }
 
 function* eventLines(
-  { events, at }: DescribeContext,
+  { events, eventsFailure, at }: DescribeContext,
   width: number | undefined,
 ): Generator<string> {
   const known = events?.length === 0 ? 'none' : 'oldest first';
   const forbidden = 'cannot be shown without the RBAC verb list on events';
   yield '';
-  yield* fieldLines([['Events', events ? known : forbidden]]);
+  const unknown = eventsFailure === undefined ? forbidden : 'unknown';
+  yield* fieldLines([['Events', events ? known : unknown]]);
+  if (eventsFailure !== undefined) yield* hangingLines('  ', printable(eventsFailure), width);
   for (const { time, reason, message, type, count } of events ?? []) {
     const age = time === null ? '?' : durationText(Math.max(0, (at - Date.parse(time)) / 1_000));
     const what = `${reason}${count > 1 ? ` (${String(count)} times)` : ''}: ${message}`;

@@ -2,23 +2,21 @@ import type { ReservationHolder } from '../../../diagnosis/holder/holder.ts';
 import type { Problem } from '../../../diagnosis/problem.ts';
 import type {
   ElectionView,
-  EventView,
   LockServerView,
   LockView,
   ScheduleView,
   StateView,
 } from '../../../inspect/views.ts';
+import type { EventList } from '../../../inspect/surroundings.ts';
 import { stateCell } from '../../output/state-cell.ts';
 import { paintStdout } from '../../../cli-runtime/output/paint.ts';
 import { momentText } from '../../output/schedule-lines.ts';
 import { durationText, formatIfSet, printable } from '../../../cli-runtime/output/text.ts';
 
 /** Additional input for `leasehold describe`. The object's own Lease does not contain this information. */
-export interface DescribeContext {
+export interface DescribeContext extends EventList {
   readonly nodes: ReadonlyMap<string, string>;
   readonly problems: readonly Problem[];
-  /** The object's Kubernetes Events. Undefined if they cannot be read. */
-  readonly events: readonly EventView[] | undefined;
   /** The API server's time, in milliseconds since the epoch. */
   readonly at: number;
 }

@@ -1,9 +1,11 @@
 import type { Cluster } from '../../../kube/cluster.ts';
 import { isMissing, type Outcome } from '../../../kube/outcome.ts';
+import { errorOf, isTemporary } from '../../../kube/status-error.ts';
 import { cmd } from '../../../cli-runtime/output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
+const NOT_FOUND = 404;
 const LABEL = 'leasehold.dev/guard';
 /**
  * The admission policies and bindings in `deploy/guard`. Together they are the guard, which rejects writes that would
@@ -60,13 +62,25 @@ export async function checkGuard({ transport, namespace }: Cluster): Promise<Fin
   const isKnown = outcomes.every((outcome) => outcome.kind === 'done' || isMissing(outcome));
   const missing = objects.filter((_, index) => outcomes[index]?.kind !== 'done');
   const read = await ofNamespace;
-  return judgeGuard(
+  const finding = judgeGuard(
     {
       missing: isKnown ? missing : undefined,
       label: read.kind === 'done' ? (read.body.metadata?.labels?.[LABEL] ?? '') : undefined,
     },
     namespace,
   );
+  // An administrator cannot help with an outage. A server without admission policies sends a 404 without a `Status`.
+  const failure = [...outcomes, read]
+    .filter((outcome) => outcome.kind !== 'done')
+    .find((outcome) => isTemporary(outcome) && outcome.status !== NOT_FOUND);
+  if (!failure) return finding;
+  const { message } = errorOf(failure, 'check the guard (admission policies for Leases)');
+  return {
+    ...finding,
+    level: 'warning',
+    message,
+    remedy: 'run it again once the API server responds',
+  };
 }
 
 function selectsMark(body: unknown): boolean {

@@ -8,7 +8,9 @@ import type { Cluster } from '../../../kube/cluster.ts';
 import { publishedIn } from '../../../protocol/election-lease.ts';
 import { LEASE_API_VERSION, type Lease } from '../../../protocol/lease.ts';
 import { renewedAtServer } from '../../../protocol/session-lease.ts';
-import { isMissing, type Outcome } from '../../../kube/outcome.ts';
+import { isMissing, type Failure, type Outcome } from '../../../kube/outcome.ts';
+import { errorOf } from '../../../kube/status-error.ts';
+import { lacksPermission } from '../../../kube/rejection.ts';
 import { cmd, helmCmd } from '../../../cli-runtime/output/command-line.ts';
 import type { Finding } from './finding.ts';
 import { OPERATOR_SELECTOR, readCacheProblem, readMemoryProblem } from './operator-health.ts';
@@ -47,6 +49,7 @@ export type OperatorFinding = Finding & {
 export async function checkOperator(cluster: Cluster): Promise<OperatorFinding> {
   const found = await findElections(cluster);
   if (found === undefined) return unknownFinding();
+  if ('kind' in found) return failedFinding(found);
   const finding = judgeOperator(found, cluster.namespace);
   const { namespace, running } = finding.data ?? {};
   const election = found.leases.find(({ metadata }) => metadata.namespace === namespace);
@@ -118,7 +121,7 @@ async function findElections({
   transport,
   clock,
   namespace,
-}: Cluster): Promise<OperatorElections | undefined> {
+}: Cluster): Promise<OperatorElections | Failure | undefined> {
   const everywhere = await transport.request<{ items?: readonly Lease[] }>({
     method: 'GET',
     path: `${GROUP}/leases`,
@@ -141,8 +144,9 @@ async function findElections({
     const outcome = outcomes[index];
     return outcome !== undefined && (outcome.kind === 'done' || isMissing(outcome));
   });
-  if (seen.length === 0) return undefined;
   const responses = outcomes.filter((outcome) => outcome.kind === 'done');
+  if (responses.length === 0 && !lacksPermission(everywhere)) return everywhere;
+  if (seen.length === 0) return undefined;
   const at = responses[0]?.serverTime ?? clock.wall();
   return { leases: responses.map(({ body }) => body), namespaces: seen, at };
 }
@@ -168,6 +172,15 @@ function lastSeen(lease: Lease, at: number): string {
 function renewedAt(lease: Lease): number | undefined {
   const written = Date.parse(lease.spec?.renewTime ?? '');
   return renewedAtServer(lease) ?? (Number.isNaN(written) ? undefined : written);
+}
+
+function failedFinding(failure: Failure): Finding {
+  return {
+    ...unknownFinding(),
+    level: 'warning',
+    message: errorOf(failure, 'check whether the operator is running').message,
+    remedy: 'run it again once the API server responds',
+  };
 }
 
 /**
