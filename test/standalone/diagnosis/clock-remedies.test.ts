@@ -38,8 +38,7 @@ test.each(['last', 'skip'] as const)(
     expect(ticks).toEqual([]);
     expect(problems()).toMatchObject([{ kind: 'ahead' }]);
     expect(described(snapshot())).toContainEqual(expect.stringMatching(/^Next +in 7h/));
-    const clockEvents = world.a.eventsOf('tick-missed').filter(({ reason }) => reason === 'clock');
-    expect(clockEvents).toHaveLength(1);
+    expect(world.a.eventsOf('job-ahead')).toHaveLength(1);
     const metrics = worstProblems([must(cachedJob(peek(world, 'x')))], controlPlane.wall());
     expect([...metrics]).toMatchObject([{ kind: 'ahead' }]);
 
