@@ -68,7 +68,7 @@ export function checkCanStopCommands(): void {
   );
 }
 
-export interface CommandResult {
+interface CommandResult {
   /** Undefined if the command was terminated because the lock or term was lost, or had to pass on. */
   readonly code: number | undefined;
   /** If set, requests of the command may still run. */

@@ -56,6 +56,8 @@ read -r _`;
  * dash and BusyBox send themselves SIGINT if the job dies of it. That tells its death from an exit with 130.
  * Without the `:` after the sentinel's subshell, they would redirect only that subshell's stderr, and print "Killed".
  *
+ * If the terminal has closed, their `fg` fails with 2 after the job's exit, and `wait` has the job's status.
+ *
  * A status from 145 to 150 means a suspended job, if the job is still listed. dash lists a finished job one more time.
  */
 const HELPER_SCRIPT = `
@@ -84,6 +86,11 @@ follow() {
   fi
   status=$?
   trap '' INT
+  if [ "$status" = 2 ] && [ ! -t 0 ]; then
+    wait "$!" 2>/dev/null
+    status=$?
+    [ "$status" != 127 ] || status=2
+  fi
   if [ "$status$interrupted" = 130yes ]; then
     status=SIGINT
     exit

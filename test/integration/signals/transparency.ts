@@ -136,6 +136,19 @@ export function transparencyOfHelperShell(shells: Shells): void {
     );
   }
 
+  compare(
+    'a script that ignores SIGHUP gets the exit code after its terminal has closed',
+    'next step after 7',
+    async (terminal, under) => {
+      await startScript(terminal, 'bash', `trap '' HUP\n${under} tool 7`);
+      const { leasehold: script } = await terminal.untilToolStarts();
+      await terminal.close();
+      await terminal.openGate();
+      await untilDead(script);
+      return terminal.read('result').trim();
+    },
+  );
+
   compare('an exit with 130 interrupts nobody', 'next step after 130', async (terminal, under) => {
     await terminal.write('deploy', `${under} sh -c 'exit 130'\necho "next step after $?" >result`);
     return finish(terminal, 'zsh -f deploy');

@@ -49,13 +49,15 @@ test('given a killed exec process, the command and its children are killed withi
   onTestFinished(() => watch.stop());
   const killed = monotonic();
   program.child.kill('SIGKILL');
+  // Read this first, because the watchdog deletes the session after the crash delay.
+  const renewedAt = await lastRenewal('killed');
   await eventually('the end of the command', allGone(ids));
   const gone = Date.now();
   // Subtract stalls of the machine, during which the test cannot observe the exit.
   const stalled = stalledWithin(watch.stalls, killed, monotonic());
   // `exec` is dead, so the renewal time in its session Lease is final. The command must have exited within one TTL of
   // that time.
-  expect(gone - stalled - (await lastRenewal('killed'))).toBeLessThan(TTL_MS);
+  expect(gone - stalled - renewedAt).toBeLessThan(TTL_MS);
   expect((await program.finished).errors).toMatch(
     /^leasehold: the leasehold process has died .*\n$/,
   );

@@ -4,6 +4,11 @@ import {
   createAuthority,
   createServingCertificate,
 } from '../../../harness/cluster/certificates.ts';
+import {
+  accessOfSnapshot,
+  snapshotOf,
+  type AccessSnapshot,
+} from '../../../src/kube/config/access-snapshot.ts';
 import { parseProxy, proxySettings } from '../../../src/kube/config/proxy.ts';
 import { httpProxy } from '../support/local-proxy.ts';
 import { listen, transportTo } from '../support/local-server.ts';
@@ -43,4 +48,28 @@ it.each([
   );
   await requestThrough(`${scheme}://127.0.0.1:${String(await listen(proxy))}`);
   expect(received).toBe(version);
+});
+
+it('the snapshot of an access keeps its proxy, certificates and credentials as JSON', async () => {
+  const proxy = await httpProxy({ status: 403 });
+  const { certificate } = await createAuthority();
+  const original = {
+    server: 'https://localhost:6443',
+    namespace: 'default',
+    source: 'a test',
+    tls: { ca: Buffer.from(certificate) },
+    headers: { 'impersonate-user': 'alice' },
+    authorization: () => 'Bearer secret',
+    ...proxySettings(parseProxy(`http://127.0.0.1:${String(proxy.port)}`, 'a test'), server),
+  };
+  const sent = JSON.stringify(await snapshotOf(original, 'billing'));
+  const access = await accessOfSnapshot(JSON.parse(sent) as AccessSnapshot);
+  expect(access).toMatchObject({
+    namespace: 'billing',
+    tls: { ca: certificate },
+    headers: original.headers,
+  });
+  expect(await access.authorization(false)).toBe('Bearer secret');
+  await transportTo(undefined, access).request({ method: 'GET', path: '/', isCallerManaged: true });
+  expect(proxy.targets).toContain('localhost:6443');
 });
