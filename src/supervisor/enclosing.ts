@@ -1,6 +1,5 @@
 /** Detects an `exec` or `elect` inside the command of another one that holds the same Lease. */
 import { printMessage } from '../cli-runtime/stderr.ts';
-import { WRITE_TIMEOUT_MS, leaseApi } from '../kube/lease/lease-api.ts';
 import { isMissing } from '../kube/outcome.ts';
 import type { Lease } from '../protocol/lease.ts';
 import { recordIn } from '../protocol/record.ts';
@@ -62,6 +61,8 @@ export async function checkNotNested(
   );
   const leaseName = namesakes[0]?.lease;
   if (!cluster || leaseName === undefined) return;
+  // Imported on demand, so that `--help` stays fast.
+  const { WRITE_TIMEOUT_MS, leaseApi } = await import('../kube/lease/lease-api.ts');
   const read = await leaseApi(cluster.transport, cluster.namespace, WRITE_TIMEOUT_MS).get(
     leaseName,
   );
