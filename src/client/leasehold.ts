@@ -257,7 +257,7 @@ export class Leasehold implements AsyncDisposable {
     this.skipRecovery();
     const { clock } = this;
     const close = (): void => void this.closeBy('handled-signal');
-    void this.closed.then(
+    void this.#core.closed.then(
       clock.scheduleUnref?.(DRAIN_MS, close) ?? clock.schedule(DRAIN_MS, close),
     );
     this.#drain = this.#core.drain();
@@ -266,7 +266,7 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /** @internal Resolves when the client has closed. */
-  get closed(): Promise<void> {
+  untilClosed(): Promise<void> {
     return this.#core.closed;
   }
 

@@ -80,7 +80,7 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
     await cluster.advance('25s');
     expect([held.signal.aborted, held.valid]).toEqual([true, true]);
     await cluster.settled(held.release());
-    await cluster.settled(client.closed);
+    await cluster.settled(client.untilClosed());
     expect(holders()).toEqual([]);
   });
 });

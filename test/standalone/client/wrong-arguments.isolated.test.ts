@@ -146,6 +146,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     serve: 'internal',
     closeBy: 'internal',
     drain: 'internal',
+    untilClosed: 'internal',
     expiringLocks: 'internal',
     serverNow: 'internal',
     skipRecovery: 'internal',
