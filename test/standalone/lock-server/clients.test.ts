@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/hold/held.ts';
-import type { Semaphore } from '../../../src/primitives/hold/semaphore.ts';
-import type { VirtualProcess } from '../sim/world/process.ts';
 import {
   ServerWorld,
   served,
