@@ -58,5 +58,9 @@ export function orderHooks(modules: ModulesContainer, innermost: object): void {
 /** Nest 12.8 and later sort by `hooksPriority` first, and assign it later to global modules and to what they inject. */
 function place(module: { distance: number }, rank: number): void {
   module.distance = rank;
-  Object.defineProperty(module, 'hooksPriority', { get: () => rank, set: () => undefined });
+  Object.defineProperty(module, 'hooksPriority', {
+    configurable: true,
+    get: () => rank,
+    set: () => undefined,
+  });
 }
