@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
 import { DirectClient } from '../../src/testing/virtual/direct-requests.ts';
+import { FaultProxy } from '../../harness/cluster/fault-proxy.ts';
 import { leasePath } from '../../harness/cluster/helpers.ts';
 import { eventually, MAIN, Program } from '../../harness/process/program.ts';
 
@@ -41,8 +42,25 @@ export class Cluster implements AsyncDisposable {
     return new Cluster(server, await connectToServer(server, { ttl: LONG_TTL }), directory);
   }
 
-  async startSidecar(ttl = LONG_TTL, { port = '0' } = {}): Promise<Sidecar> {
-    const env = { KUBECONFIG: join(this.#directory, 'kubeconfig') };
+  get kubeconfig(): string {
+    return join(this.#directory, 'kubeconfig');
+  }
+
+  /** Opens a second route to the API server, which a test can cut. */
+  async route(): Promise<{ readonly proxy: FaultProxy; readonly kubeconfig: string }> {
+    const { port } = this.#server;
+    const proxy = await FaultProxy.start([port]);
+    const kubeconfig = `${this.kubeconfig}-${String(proxy.port)}`;
+    const text = this.#server.kubeconfig().replace(`:${String(port)}`, `:${String(proxy.port)}`);
+    await writeFile(kubeconfig, text, { mode: 0o600 });
+    return { proxy, kubeconfig };
+  }
+
+  async startSidecar(
+    ttl = LONG_TTL,
+    { port = '0', kubeconfig = this.kubeconfig } = {},
+  ): Promise<Sidecar> {
+    const env = { KUBECONFIG: kubeconfig };
     const program = Program.spawn(
       process.execPath,
       [MAIN, 'sidecar', '--port', port, '--ttl', ttl],
@@ -51,6 +69,11 @@ export class Cluster implements AsyncDisposable {
     this.#sidecars.push(program);
     const [url] = await program.printedToStderr(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
     return { program, url };
+  }
+
+  readLease(name: string): unknown {
+    const admin = new DirectClient(this.#server.handler, this.#server.adminToken);
+    return admin.request({ method: 'GET', path: leasePath(this.node.namespace, name) });
   }
 
   deleteLease(name: string): void {

@@ -26,6 +26,12 @@ const VALID_CRONS = [
   '0 0 0 ? * MON#1',
   '0 0 0 1-7 * +MON',
   '@midnight',
+  '0 0 */2 * MON',
+  '0 0 */1 * *',
+  '0 0 * * 1/4',
+  '0 0 1-7 * MON',
+  '0 0 0 1/1 * MON',
+  '0 0 0 ? * MON',
 ];
 const INVALID_CRONS = [
   '0 3 *',
@@ -45,6 +51,16 @@ const INVALID_CRONS = [
   '@every 5m',
   '@reboot',
   '-',
+  // These mean other days in Quartz, Spring or a CronJob.
+  '0 0 0 ? * 2',
+  '0 0 */1 * MON',
+  '0 0 1/1 * MON',
+  '0 0 1 * */1',
+  '0 0 * * 1/2',
+  '0 0 * * MON/3',
+  '0 0 0 1-7 * MON',
+  '0 0 0 * * */2',
+  '0 0 0 * * SUN/2',
 ];
 
 const ROWS: readonly Row[] = [
@@ -63,6 +79,9 @@ const ROWS: readonly Row[] = [
   ['a lock with the name of a job', 'conflict', job({ every: LONG }), lock()],
   ['a lock with the name of an election', 'conflict', ['lead', {}], lock()],
   ['a job with the name of a held lock', 'conflict', lock(), job({ every: LONG })],
+  ['the time zone Europe/Berlin', 'ok', job({ cron: '0 3 * * *', timeZone: 'Europe/Berlin' })],
+  ['the time zone GMT', 'ok', job({ cron: '0 3 * * *', timeZone: 'GMT' })],
+  ['the abbreviation CET as a time zone', 'invalid', job({ cron: '0 3 * * *', timeZone: 'CET' })],
   ...VALID_CRONS.map((cron): Row => [`cron ${cron}`, 'ok', job({ cron })]),
   ...INVALID_CRONS.map((cron): Row => [`cron ${cron}`, 'invalid', job({ cron })]),
 ];

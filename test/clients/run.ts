@@ -1,7 +1,7 @@
 /**
- * Implements `npm run test:clients [-- [--released] LANGUAGE...]`. Runs the linters and tests of each client package,
+ * Implements `npm run test:clients [-- [--released | --only FILE] LANGUAGE...]`. Runs the linters and tests of each client package,
  * and then the test scenarios that all languages share. `--released` runs the packages of the last release
- * against the sidecar of this checkout.
+ * against the sidecar of this checkout. `--only` runs just one file of scenarios.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,19 +22,22 @@ import { extract } from '../../harness/util/released-build.ts';
 import { RELEASE } from '../../harness/util/releases.ts';
 
 const { values, positionals } = parseArgs({
-  options: { released: { type: 'boolean' } },
+  options: { released: { type: 'boolean' }, only: { type: 'string' } },
   allowPositionals: true,
 });
 if (positionals.length > 0) process.env.LEASEHOLD_CLIENTS = positionals.join(',');
 const languages = selectedLanguages();
 
 await buildIfChanged();
-// Run the package checks before the scenarios, not in parallel. Otherwise the compilers could use so much CPU that the
-// sessions in the scenarios expire.
-const results = values.released
-  ? await checkReleased()
-  : [...(await checkPackages('the linters and tests of the package')), await runScenarios()];
-process.exitCode = results.every(Boolean) ? 0 : 1;
+process.exitCode = (await checkAll()).every(Boolean) ? 0 : 1;
+
+async function checkAll(): Promise<boolean[]> {
+  if (values.released) return checkReleased();
+  if (values.only !== undefined) return [await runScenarios([values.only])];
+  // Run the package checks before the scenarios, not in parallel. Otherwise the compilers could use so much CPU that the
+  // sessions in the scenarios expire.
+  return [...(await checkPackages('the linters and tests of the package')), await runScenarios()];
+}
 
 async function checkReleased(): Promise<boolean[]> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-released-clients-'));

@@ -56,6 +56,9 @@ func main() {
 	case "share":
 		share(must(leasehold.New()))
 		return
+	case "rule":
+		rule(must(leasehold.New()), os.Args[2], os.Args[3], os.Args[4])
+		return
 	case "fake":
 		fake = leaseholdtest.New()
 		client = fake.Client(waitForBody)

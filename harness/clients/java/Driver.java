@@ -55,7 +55,11 @@ public final class Driver {
         client = isFake ? fake.client() : LeaseholdClient.create(System.getenv("DRIVER_URL"));
     }
 
-    public static void main(String[] arguments) {
+    public static void main(String[] arguments) throws InterruptedException {
+        if (arguments[0].equals("rule")) {
+            new Rule(arguments[2], arguments[3]).run(arguments[1]);
+            return;
+        }
         if (arguments[0].equals("share")) {
             Share.run();
             return;

@@ -1,0 +1,85 @@
+import dev.leasehold.Candidacy;
+import dev.leasehold.DistributedLock;
+import dev.leasehold.Hold;
+import dev.leasehold.LeaseholdClient;
+import java.time.Duration;
+import java.util.Scanner;
+import java.util.concurrent.CompletableFuture;
+
+/** The program for the table of rules: see test/clients/README.md. */
+final class Rule {
+    private static final Duration FOREVER = Duration.ofHours(1);
+    private static final Duration AT_MOST = Duration.ofSeconds(5);
+
+    private final LeaseholdClient client = LeaseholdClient.create();
+    private final String name;
+    private final String work;
+
+    Rule(String name, String work) {
+        this.name = name;
+        this.work = work;
+    }
+
+    void run(String kind) throws InterruptedException {
+        boolean overruns = work.equals("overrun");
+        switch (kind) {
+            case "lock" -> {
+                interruptAtShutdown();
+                DistributedLock lock = overruns ? client.lock(name).withAtMost(AT_MOST) : client.lock(name);
+                lock.run(work.equals("hurry") ? Duration.ofSeconds(3) : FOREVER, this::body);
+            }
+            case "term" -> {
+                // A thread that starts first can print "started" before the hook exists.
+                CompletableFuture<Candidacy> candidacy = new CompletableFuture<>();
+                Runtime.getRuntime().addShutdownHook(new Thread(() -> candidacy.join().close()));
+                candidacy.complete(client.election(name).start(this::body));
+                Thread.sleep(FOREVER.toMillis());
+            }
+            case "run" -> client.job(name, Duration.ofSeconds(1), overruns ? AT_MOST : FOREVER).tryRun(this::body);
+            default -> {
+                for (int caller = 0; caller < 3; caller++) new Thread(this::usePermits).start();
+            }
+        }
+    }
+
+    private void body(Hold hold) throws InterruptedException {
+        System.out.println("started " + ProcessHandle.current().pid() + " " + hold.fence());
+        switch (work) {
+            case "return" -> {}
+            case "fail" -> throw new IllegalStateException("the password is hunter2");
+            case "nest" -> client.lock(name).acquire(FOREVER).close();
+            case "ignore", "overrun" -> new CompletableFuture<Void>().join();
+            default -> {
+                try {
+                    Thread.sleep(FOREVER.toMillis());
+                } finally {
+                    System.out.println("told");
+                    if (work.equals("linger")) new Scanner(System.in).nextLine();
+                }
+            }
+        }
+    }
+
+    private void usePermits() {
+        for (int call = 0; call < 10; call++) {
+            try {
+                client.semaphore(name, 1).run(FOREVER, this::body);
+            } catch (IllegalStateException | InterruptedException expected) {
+                // Each call fails.
+            }
+        }
+    }
+
+    /** Stops the calling thread as an executor's shutdownNow and awaitTermination do. */
+    private static void interruptAtShutdown() {
+        Thread worker = Thread.currentThread();
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            worker.interrupt();
+            try {
+                worker.join();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }));
+    }
+}

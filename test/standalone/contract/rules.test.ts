@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { CELLS, type Cell } from './rules.ts';
+
+const titleOf = ({ rule, entryPoint, kind }: Cell): string => `${rule} (${entryPoint}: ${kind})`;
+
+function textOf(file: string): string {
+  return readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8').replaceAll(/\s+/g, ' ');
+}
+
+test('each rule is decided at each entry point', () => {
+  expect(CELLS.filter(({ decision }) => !decision).map(titleOf)).toEqual([]);
+});
+
+test.each([
+  ['limit', /^docs\/.*\.md$|README\.md$/],
+  ['test', /test/i],
+])('each %s that the table quotes exists', (is, files) => {
+  const missing = CELLS.flatMap((cell) => {
+    const { decision } = cell;
+    if (typeof decision !== 'object' || decision.is !== is) return [];
+    const { file, text } = decision;
+    return files.test(file) && textOf(file).includes(text)
+      ? []
+      : [`${titleOf(cell)}: "${text}" is not in ${file}`];
+  });
+  expect(missing).toEqual([]);
+});
