@@ -16,7 +16,7 @@ export interface Break {
 }
 
 /** In a generated program, one hold that ends at another time shifts all that follows. It must still cause no violation. */
-export const ALL_BUT_VIOLATIONS = /^(?!violations)/;
+const ALL_BUT_VIOLATIONS = /^(?!violations)/;
 
 export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.12.0.' },

@@ -209,7 +209,9 @@ describe('leasehold resize', () => {
     expect(dry.output).toMatch(
       /held +2 permits by 1 holder\n +queue +1 waiting, the first needs 1 permit\n/,
     );
-    expect(dry.output).toContain(`leasehold resize gpu --permits 2 --stated 2 -n ${namespace} --kubeconfig `);
+    expect(dry.output).toContain(
+      `leasehold resize gpu --permits 2 --stated 2 -n ${namespace} --kubeconfig `,
+    );
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
     // The CLI does not wrap the commands that it suggests, so that users can paste them. Exclude those lines from the
     // line length check.
