@@ -60,7 +60,7 @@ class Scenario implements AsyncDisposable {
     this.#env.KUBECONFIG = route.kubeconfig;
     if (usesSidecar(this.#cell.entryPoint)) {
       const own = await inTurn(() => cluster.startSidecar('15s', { kubeconfig: route.kubeconfig }));
-      this.#cleanUp.defer(async () => void (await own.program.end('SIGKILL')));
+      this.#killAtEnd(own.program);
       this.#env.LEASEHOLD_URL = own.url;
     }
     return () => route.proxy.cut();
@@ -69,7 +69,7 @@ class Scenario implements AsyncDisposable {
   spawn(work: Work): Program {
     const { entryPoint, kind } = this.#cell;
     const program = startProgram(entryPoint, { kind, name: this.name, work }, this.#env);
-    this.#cleanUp.defer(async () => void (await program.killAll()));
+    this.#killAtEnd(program);
     return program;
   }
 
@@ -98,6 +98,12 @@ class Scenario implements AsyncDisposable {
   async expectKept(ms = CRASH_DELAY_MS + 2_000): Promise<void> {
     const signal = AbortSignal.timeout(ms);
     await expect(this.rival.acquire({ signal })).rejects.toMatchObject({ code: 'ABORTED' });
+  }
+
+  #killAtEnd(program: Program): void {
+    this.#cleanUp.defer(async () => {
+      await program.killAll();
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
