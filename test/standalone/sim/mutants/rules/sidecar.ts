@@ -73,7 +73,7 @@ export const sidecar: Rules = {
     rule: 'An abandoned term is kept until its process ends or campaigns again',
     without: 'Work that a callback has left running continues beside the next leader.',
     file: 'src/sidecar/claim.ts',
-    find: '(this.#isAbandoned || this.#canKeepTerm)',
+    find: '(this.#isAbandoned || this.#canKeep)',
     replace: 'false',
     shownBy: OUTCOMES,
   },
