@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers';
 import type { ExitPolicy } from '../util/deps.ts';
 import { limitOf, secondsHint, textOfDuration, type Duration } from '../util/duration.ts';
 import { invalid, LeaseholdError, unlessThrown } from '../util/errors.ts';

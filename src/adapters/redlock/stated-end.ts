@@ -1,6 +1,6 @@
 /** Keeps the end of a lock's duration in its entries, where other processes read it; see `protocol/expiry.ts`. */
 import type { Leasehold } from '../../client/leasehold.ts';
-import type { HeldAll, HoldAll } from '../../primitives/hold/held-all.ts';
+import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { Hold } from '../../primitives/hold/held.ts';
 import type { ExpiryPublisher } from '../../primitives/lock/expiry-publisher.ts';
 import type { HolderEntry } from '../../primitives/lock/holder-entry.ts';
@@ -98,7 +98,7 @@ export function keepExtending(held: HeldAll, clock: Clock, { duration }: StatedE
 
 /** No `instanceof`, because the client may come from another copy of leasehold. */
 export function holdsOf(held: HeldAll): readonly Hold<HolderEntry>[] {
-  return (held as HoldAll<string>).holds as readonly Hold<HolderEntry>[];
+  return (held as HeldAll & { readonly holds: readonly Hold<HolderEntry>[] }).holds;
 }
 
 function publishersOf(held: HeldAll): ExpiryPublisher[] {

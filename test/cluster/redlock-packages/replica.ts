@@ -97,7 +97,7 @@ async function nestRedlock(): Promise<number> {
   Module({ imports: [RedlockModule.register({ clients: [newRedis()] })], providers: [Service] })(
     App,
   );
-  const app = await NestFactory.create(App as Class, { logger: ['error'] });
+  const app = await NestFactory.create(App, { logger: ['error'] });
   app.use((request, response) => {
     void respond(request, response, (key, work) => app.get(Service).locked(key, work));
   });

@@ -87,7 +87,7 @@ describe.each(SETTINGS)('with the settings %j, a call', (settings) => {
     void hold(old).catch(() => undefined);
     await cluster.advance('100ms');
     old.crash();
-    await cluster.advance(after as '6s');
+    await cluster.advance(after);
     expect(await call(settings)).toEqual(['acquired', between(15, 20)]);
   });
 

@@ -74,7 +74,9 @@ async function queuePods(): Promise<void> {
   const environment = await operatorEnvironment(fixture(), rules, '--pod-locks');
   const flags = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
   const operator = Program.start(['operator', '--pod-locks', ...flags], environment);
-  onTestFinished(async () => void (await operator.end()));
+  onTestFinished(async () => {
+    await operator.end();
+  });
   const create = (name: string) =>
     cluster.expect('POST', podsPath(), {
       metadata: { name, labels: { 'leasehold.dev/lock': 'database' } },
