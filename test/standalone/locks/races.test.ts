@@ -16,9 +16,9 @@ it.each([
   ['the lock is free', false],
   ['another process has taken a permit', true],
 ])(
-  'another number of permits is no error if its holder has just left, and %s',
+  'a semaphore gets no error if the holder of a lock of its name has just left, and %s',
   async (_, isTaken) => {
-    const { world, time, b, c, held } = await locked({ ask: { mode: 'permit', of: 2 } });
+    const { world, time, b, c, held } = await locked();
     const spec = { mode: 'permit', of: 3 } as const;
     world.injectOnce(
       (request) => on('b', 'get')(request) && request.name.startsWith('a-'),

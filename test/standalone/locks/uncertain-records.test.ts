@@ -34,11 +34,11 @@ it('a waiter does not fail on an unreadable holder that no read has confirmed', 
   expect(await time.settled(waiting)).toBe('done');
 });
 
-describe('a holder with another number of permits causes no error', () => {
+describe('the holder of a lock causes no error for a semaphore of its name', () => {
   it.each(['is deleted', 'stays'])(
     'if it releases during the check, and the Lease %s',
     async (fate) => {
-      const { world, time, store, b, held } = await locked({ ask: { mode: 'permit', of: 2 } });
+      const { world, time, store, b, held } = await locked();
       if (fate === 'stays') store.editByHand('x', { finalizers: ['example.com/keep'] });
       world.injectOnce(
         (request) => on('b', 'get')(request) && request.name.startsWith('a-'),

@@ -92,7 +92,7 @@ describe.each([15_000, 60_000, 300_000])(
     it('a job without retries is reported as failing until it is triggered', async () => {
       const replicas = await crashed();
       await replicas.advanceTo('01T01:12');
-      expect(replicas.problems()[0]?.cause).toContain('its process has probably died');
+      expect(replicas.problems()[0]?.cause).toContain('has died or stopped responding');
       const { job } = replicas.start();
       await replicas.cluster.settled(job.trigger());
       await replicas.cluster.advance(ttl + 1_000);

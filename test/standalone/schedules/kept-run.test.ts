@@ -80,7 +80,7 @@ describe('work that overruns atMost', () => {
       await replicas.advanceTo(`${at}.100`);
       first.process.disconnect();
       while (exits().length === 0 && replicas.ticks.length === 1)
-        await replicas.cluster.advance('1s');
+        await replicas.cluster.advance('100ms');
       expect([replicas.ticks.length, exits().length]).toEqual([1, 1]);
     },
   );
