@@ -1,16 +1,14 @@
-import { expect, test } from 'vitest';
-import { isEmbedded } from '../../../harness/cluster/shared.ts';
-import { Program } from '../../../harness/process/program.ts';
-import { readKubeconfig } from '../../../src/kube/config/kubeconfig-file.ts';
-import { filesForTest } from '../../standalone/support/local-server.ts';
-import { onlyIf } from '../../support/conditions.ts';
-import { useFixture } from '../../support/fixture.ts';
+import { describe, expect, test } from 'vitest';
+import { Program } from '../../../../harness/process/program.ts';
+import { readKubeconfig } from '../../../../src/kube/config/kubeconfig-file.ts';
+import { filesForTest } from '../../../standalone/support/local-server.ts';
+import { useFixture } from '../../../support/fixture.ts';
 
-const PRELOAD = new URL('../../../bench/support/pod-preload.ts', import.meta.url).href;
+const PRELOAD = new URL('../../../../bench/support/pod-preload.ts', import.meta.url).href;
 const fixture = useFixture();
 
 // `exec` fails in the check of its permissions, and `elect` at its first request.
-onlyIf(!isEmbedded).describe("if a Pod's service account may not use Leases", () => {
+describe("if a Pod's service account may not use Leases", () => {
   test.each(['exec', 'elect'])(
     '%s names the context of its kubeconfig, which works',
     async (verb) => {
