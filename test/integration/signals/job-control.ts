@@ -141,7 +141,7 @@ export function jobControl(shells: Shells): void {
 
   test.concurrent('an exec inside an exec of the same lock fails', async () => {
     using terminal = await open(`${exec('twice')} ${exec('twice')} tool; echo "code $?"`);
-    await terminal.shows(/held by the enclosing leasehold exec.*code 70/s);
+    await terminal.shows(/held by the enclosing exec.*code 70/s);
   });
 
   test.concurrent('a command can prompt for a password on /dev/tty', async () => {

@@ -7,7 +7,7 @@ import { onlyIf } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
 
 const fixture = useFixture();
-const DOUBT = /waiting for lock x: .* the enclosing leasehold exec \(PID \d+\)/;
+const DOUBT = /waiting for lock x: .* the enclosing exec \(PID \d+\)/;
 
 const call = (words: string, namespace = fixture().namespace): string =>
   `'${process.execPath}' '${MAIN}' ${words} -n ${namespace} --ttl ${LONG_TTL} --`;
@@ -22,9 +22,7 @@ onlyIf(process.platform === 'linux').describe('a nested call', () => {
     const program = start(`${verb} x`, `${call(`${verb} x`)} echo ran; echo "code $?"`);
     const { output, errors } = await program.finished;
     expect(output).toBe('code 70\n');
-    expect(errors).toContain(
-      `x is held by the enclosing leasehold ${verb} (PID ${String(program.pid)})`,
-    );
+    expect(errors).toContain(`x is held by the enclosing ${verb} (PID ${String(program.pid)})`);
   });
 
   test('fails through another lock in between', async () => {

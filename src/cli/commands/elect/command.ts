@@ -93,7 +93,7 @@ Examples
 
 const EXIT_CODES = exitCodesHelp([
   ['0', 'without a command: leasehold was stopped by a signal'],
-  ['70', 'an enclosing leasehold elect leads, or an unexpected error'],
+  ['70', 'an enclosing elect leads, or an unexpected error'],
   ['71', 'the address of --http cannot be used'],
 ]);
 

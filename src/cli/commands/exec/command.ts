@@ -118,7 +118,7 @@ Examples
 
 const EXIT_CODES = exitCodesHelp([
   PERMITS_EXIT_CODE,
-  ['70', 'an enclosing leasehold exec holds the lock, or an unexpected error'],
+  ['70', 'an enclosing exec holds the lock, or an unexpected error'],
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
   ['79', 'the lock was lost, so the command was ended'],
