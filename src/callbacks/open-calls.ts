@@ -1,12 +1,14 @@
 import { addSharedListener, removeSharedListener } from '../util/abort-listeners.ts';
 import type { Clock } from '../util/clock.ts';
 import type { CallOrigin, OpenCall } from '../util/deps.ts';
+import { Deque } from '../util/deque.ts';
 import { closed } from '../util/errors.ts';
 
 /** A wait or hold of this age is no short request. Long work needs the rest of the grace period to stop. */
 const MAX_AGE_MS = 5_000;
 
 interface Registration extends CallOrigin {
+  readonly call: OpenCall;
   /** When the wait or the hold began. */
   readonly startedAt: number;
   cancelStop?: () => void;
@@ -18,35 +20,36 @@ interface Registration extends CallOrigin {
  */
 export class OpenCalls {
   readonly #clock: Clock;
-  readonly #calls = new Map<OpenCall, Registration>();
+  /** A Map that changes with each call would double the cost of a local handover, in garbage collection. */
+  readonly #calls = new Deque<Registration>();
   #signaledAt: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(call: OpenCall, { since, scopes }: CallOrigin, startedAt: number): void {
-    const registration = { since, scopes, startedAt };
-    if (this.#signaledAt === undefined) this.#calls.set(call, registration);
+  /** Call the returned function when the wait or the hold has ended. */
+  add(call: OpenCall, { since, scopes }: CallOrigin, startedAt: number): () => void {
+    const registration: Registration = { call, since, scopes, startedAt };
+    const remove = this.#signaledAt === undefined ? this.#calls.push(registration) : undefined;
     // The hold that follows an earlier wait.
-    else if (since < this.#signaledAt) this.#scheduleStop(call, registration);
-  }
-
-  delete(call: OpenCall): void {
-    this.#calls.get(call)?.cancelStop?.();
-    this.#calls.delete(call);
+    if (since < (this.#signaledAt ?? -Infinity)) this.#scheduleStop(registration);
+    return () => {
+      remove?.();
+      registration.cancelStop?.();
+    };
   }
 
   onSignal(): void {
     this.#signaledAt = this.#clock.now();
-    for (const [call, registration] of this.#calls) this.#scheduleStop(call, registration);
+    for (const registration of this.#calls.drain()) this.#scheduleStop(registration);
   }
 
-  #scheduleStop(call: OpenCall, registration: Registration): void {
-    const { startedAt, scopes } = registration;
+  #scheduleStop(registration: Registration): void {
+    const { call, startedAt, scopes } = registration;
     const signals = scopes.filter(({ isRunning }) => isRunning).map(({ signal }) => signal);
     const stop = (): void => {
-      this.delete(call);
+      registration.cancelStop?.();
       call.stop(closed());
     };
     const isDue = signals.some(({ aborted }) => aborted);
@@ -57,6 +60,5 @@ export class OpenCalls {
       cancelTimer();
       for (const signal of signals) removeSharedListener(signal, stop);
     };
-    this.#calls.set(call, registration);
   }
 }

@@ -21,8 +21,7 @@ export interface Deps {
   readonly untilTimeStops?: (() => Promise<void>) | undefined;
   /** See `OpenCalls`. */
   readonly openCalls?: {
-    add(call: OpenCall, origin: CallOrigin, startedAt: number): void;
-    delete(call: OpenCall): void;
+    add(call: OpenCall, origin: CallOrigin, startedAt: number): () => void;
   };
   /** See `ReleaseWait`. */
   readonly releaseWait?: {

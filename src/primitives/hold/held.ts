@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
+import type { CallOrigin } from '../../util/deps.ts';
 import { milliseconds, type Duration } from '../../util/duration.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { explainedError } from '../../util/explanation.ts';
@@ -117,6 +118,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #cancelGrace: (() => void) | undefined;
   /** Created by {@link close}. Resolves when this hold ends, or its grace period does. */
   #ended: PromiseWithResolvers<void> | undefined;
+  #endCall: (() => void) | undefined;
   #work: HoldWork = new HoldWork(this);
 
   constructor(entry: S, owner: HoldOwner<S>) {
@@ -344,6 +346,11 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     await this.release();
   }
 
+  /** Lets a shutdown stop this hold: see `OpenCalls`. */
+  register(origin: CallOrigin, startedAt: number): void {
+    this.#endCall = this.#entry.deps.openCalls?.add(this, origin, startedAt);
+  }
+
   stop(reason: LeaseholdError): void {
     void this.close(reason);
   }
@@ -429,7 +436,9 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     this.#cancelExpiry();
     this.#expireInContext = undefined;
     this.#state = state;
-    this.#entry.deps.openCalls?.delete(this);
+    this.#endCall?.();
+    // A finished hold must not keep the enclosing callbacks in memory.
+    this.#endCall = undefined;
     this.#request?.unlink();
     this.#notifyEnd();
   }

@@ -99,7 +99,7 @@ export abstract class ProcessHold {
     // A downgrade continues the call that got the write lock.
     const since = how === 'downgraded' ? before?.acquiredAt : undefined;
     const origin = since === undefined ? caller : { since, scopes: caller.scopes };
-    this.deps.openCalls?.add(hold, origin, since ?? hold.acquiredAt);
+    hold.register(origin, since ?? hold.acquiredAt);
     this.publishMetadata();
     // Emit the `released` event only after the new `Hold` is registered, because a listener may request the lock
     // immediately.

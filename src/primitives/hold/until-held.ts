@@ -68,6 +68,7 @@ class PendingCall {
   #cancelWait: CancelWait | undefined;
   #stopListening: (() => void) | undefined;
   #unregister: (() => void) | undefined;
+  #endCall: (() => void) | undefined;
   #deadlockWatch: { stop(): void } | undefined;
   #isSettled = false;
 
@@ -112,7 +113,7 @@ class PendingCall {
         );
     if (this.#isSettled) return;
     this.#unregister = registerWait(this.#request.what);
-    this.#backend.deps.openCalls?.add(this, this.#caller, this.#caller.since);
+    this.#endCall = this.#backend.deps.openCalls?.add(this, this.#caller, this.#caller.since);
   }
 
   stop(reason: LeaseholdError): void {
@@ -205,7 +206,7 @@ class PendingCall {
     this.#deadlockWatch?.stop();
     this.#stopListening?.();
     this.#unregister?.();
-    this.#backend.deps.openCalls?.delete(this);
+    this.#endCall?.();
   }
 }
 

@@ -56,9 +56,9 @@ export class Deadline {
           });
     addSharedListener(signal, onAbort);
     const call = { stop: (reason: LeaseholdError) => this.giveUp(reason) };
-    openCalls?.add(call, { since, scopes: WorkScope.enclosing() }, since);
+    const endCall = openCalls?.add(call, { since, scopes: WorkScope.enclosing() }, since);
     this.#end = () => {
-      openCalls?.delete(call);
+      endCall?.();
       cancel?.();
       removeSharedListener(signal, onAbort);
     };
