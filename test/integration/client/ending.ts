@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LONG_TERM } from '../../../harness/util/durations.ts';
 import { connect } from '../../../src/index.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 
@@ -14,7 +15,7 @@ const [working, waiting] = [await connect(options), await connect(options)];
 void waiting.lock('busy').run(() => undefined);
 void waiting.lockAll([`${identity}-free`, 'busy']).acquire();
 void waiting.latch('imported', { count: 1 }).wait();
-void waiting.election('busy-election').acquire();
+void waiting.election('busy-election', LONG_TERM).acquire();
 const held = await waiting.lock(`${identity}-held`).acquire();
 held.signal.addEventListener('abort', () => void held.release());
 await working.lock(`${identity}-work`).run(async ({ signal }) => {

@@ -117,8 +117,7 @@ Examples
 `;
 
 const EXIT_CODES = exitCodesHelp([
-  PERMITS_EXIT_CODE,
-  ['70', 'an enclosing exec holds the lock, or an unexpected error'],
+  [PERMITS_EXIT_CODE[0], `an enclosing exec holds the lock, ${PERMITS_EXIT_CODE[1]}`],
   ['75', '--try: somebody else holds the lock'],
   ['76', '--timeout: the lock was not granted in time'],
   ['79', 'the lock was lost, so the command was ended'],
