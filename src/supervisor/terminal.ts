@@ -28,11 +28,11 @@ export function inputOfCommand(): CommandLine['input'] {
   return hasTerminal && isatty(1) && hasShell ? 'terminal' : 'inherit';
 }
 
-/** Whether this process is in the foreground of its terminal, or undefined if that is unknown. */
-export function isForeground(): boolean | undefined {
-  const { self } = selfAndParent();
-  if (self) return !isInBackground(self);
-  const [group, foregroundGroup] = psColumns(process.pid, ['pgid', 'tpgid']).match(/-?\d+/g) ?? [];
+/** Whether a process is in the foreground of its terminal, or undefined if that is unknown. */
+export function isForeground(id = process.pid): boolean | undefined {
+  const one = id === process.pid ? selfAndParent().self : liveProcess(id);
+  if (one) return !isInBackground(one);
+  const [group, foregroundGroup] = psColumns(id, ['pgid', 'tpgid']).match(/-?\d+/g) ?? [];
   return group === undefined ? undefined : group === foregroundGroup;
 }
 

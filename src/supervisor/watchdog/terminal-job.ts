@@ -180,14 +180,14 @@ export class TerminalJob {
       return;
     }
     // After `bg`, the `fg` of bash sends no SIGCONT. The command gets the terminal back when it first needs it.
-    if (isForeground()) this.resume();
+    if (this.#hasTerminal) this.resume();
     else suspendOwnGroup(signal);
   }
 
   resume(): void {
     if (!this.#isStopped) return;
     this.#isStopped = false;
-    this.#input?.write(isForeground() ? 'fg\n' : 'bg\n');
+    this.#input?.write(this.#hasTerminal ? 'fg\n' : 'bg\n');
   }
 
   /** Call this after the command has ended. Resolves when the helper shell no longer uses the terminal. */
@@ -196,6 +196,12 @@ export class TerminalJob {
     // Somebody may have stopped the helper.
     if (this.helper !== undefined) this.#helper.kill('SIGCONT');
     await this.exited.catch(() => undefined);
+  }
+
+  /** dash takes the terminal from a stopped job for a process group of its own. It stays there if nothing has suspended leasehold. */
+  get #hasTerminal(): boolean {
+    const { helper } = this;
+    return isForeground() === true || (helper !== undefined && isForeground(helper) === true);
   }
 
   /** Undefined if the helper could not be started. */
