@@ -18,6 +18,8 @@ const run = promisify(execFile);
 const NEW_DEFAULTS = '--reset-then-reuse-values';
 /** What the chart detects before Kubernetes 1.36. */
 const NO_MUTATION = ['--set', 'operator.podLockPolicies.mutating=false'];
+const WITHOUT_LOCKS = ['--set', 'operator.podLocks=false,operator.jobLocks=false'];
+const WITH_LOCKS = ['--set', 'operator.podLocks=true,operator.jobLocks=true'];
 const PROTECTED = canMutate ? 'gated' : 'rejected';
 
 const directory = useDirectory();
@@ -78,10 +80,10 @@ function ownedBy(apiVersion: string, kind: string): WorkloadOptions {
   return { metadata: { ownerReferences } };
 }
 
-test.each([[[]], [[NEW_DEFAULTS]]])(
-  'an upgrade from the defaults of the last release with the flags %j turns Pod locks on, and its rollback turns them off',
+test.each([[['--reset-values']], [[NEW_DEFAULTS, ...WITH_LOCKS]]])(
+  'an upgrade of a release without Pod locks with the flags %j turns them on, and its rollback turns them off',
   async (flags) => {
-    await installRelease();
+    await installRelease(...WITHOUT_LOCKS);
     await expectFate('runs');
     await upgrade(...flags);
     expect(await lockFlags()).toEqual(['--pod-locks', '--job-locks']);
@@ -97,7 +99,7 @@ test.each([[[]], [[NEW_DEFAULTS]]])(
 );
 
 test('--reuse-values keeps Pod locks off, as the notes say, and their values turn them on', async () => {
-  await installRelease();
+  await installRelease(...WITHOUT_LOCKS);
   const notes = await upgrade('--reuse-values');
   expect(notes).toMatch(/Pod locks are off.*--reuse-values keeps/s);
   expect(await lockFlags()).toEqual([]);
@@ -109,13 +111,13 @@ test('--reuse-values keeps Pod locks off, as the notes say, and their values tur
 });
 
 test('an upgrade and its rollback keep Pod locks on, even beside a workload whose Pods are rejected already', async () => {
-  await installRelease('--set', 'operator.podLocks=true', ...NO_MUTATION);
+  await installRelease(...NO_MUTATION);
   await create('Deployment', 'ledger');
   await upgrade('--reuse-values');
-  expect(await lockFlags()).toEqual(['--pod-locks']);
+  expect(await lockFlags()).toEqual(['--pod-locks', '--job-locks']);
   await expectFate('rejected');
   await site.helm('rollback', home, '-n', home);
-  expect(await lockFlags()).toEqual(['--pod-locks']);
+  expect(await lockFlags()).toEqual(['--pod-locks', '--job-locks']);
   await expectFate('rejected');
 });
 
@@ -123,7 +125,7 @@ describe('an upgrade that would reject the next Pods of a workload without the g
   const named = (message = ''): string[] => message.match(/(?<=^ +)\w+ \S+\/\S+$/gm) ?? [];
 
   test('fails before any change, and names only those workloads', async () => {
-    await installRelease();
+    await installRelease(...WITHOUT_LOCKS);
     const templates = KINDS.filter((kind) => kind !== 'Pod');
     for (const kind of templates) {
       await create(kind, 'ungated');
@@ -142,16 +144,16 @@ describe('an upgrade that would reject the next Pods of a workload without the g
       status: { conditions, startTime: now },
     });
 
-    const message = await failureOf(upgrade(NEW_DEFAULTS, ...NO_MUTATION));
+    const message = await failureOf(upgrade(NEW_DEFAULTS, ...WITH_LOCKS, ...NO_MUTATION));
     expect(named(message)).toEqual(KINDS.map((kind) => `${kind} ${team}/ungated`).sort());
     expect(JSON.parse(await site.helm('history', home, '-n', home, '-o', 'json'))).toHaveLength(1);
   });
 
   test('passes after the steps of its message', async () => {
-    await installRelease(...NO_MUTATION);
+    await installRelease(...WITHOUT_LOCKS, ...NO_MUTATION);
     const path = await create('Deployment', 'ledger');
-    const message = (await failureOf(upgrade(NEW_DEFAULTS))) ?? '';
-    await upgrade(NEW_DEFAULTS, ...argumentsAfter('the gates, add:', message));
+    const message = (await failureOf(upgrade(NEW_DEFAULTS, ...WITH_LOCKS))) ?? '';
+    await upgrade(NEW_DEFAULTS, ...WITH_LOCKS, ...argumentsAfter('the gates, add:', message));
     expect(await lockFlags()).toContain('--pod-locks');
 
     const finish = () => upgrade(NEW_DEFAULTS, ...argumentsAfter('upgrade with:', message));
@@ -163,15 +165,17 @@ describe('an upgrade that would reject the next Pods of a workload without the g
   });
 
   test('fails for a namespace outside operator.namespaces, where no policy adds the gate', async () => {
-    await installRelease('--set', `operator.podLocks=true,operator.namespaces={${home}}`);
+    await installRelease(...WITHOUT_LOCKS, '--set', `operator.namespaces={${home}}`);
     await create('CronJob', 'backup');
-    expect(named(await failureOf(upgrade('--reuse-values')))).toEqual([`CronJob ${team}/backup`]);
+    expect(named(await failureOf(upgrade('--reuse-values', ...WITH_LOCKS)))).toEqual([
+      `CronJob ${team}/backup`,
+    ]);
   });
 
   onlyIf(canMutate).test('passes if a policy adds the gate', async () => {
-    await installRelease();
+    await installRelease(...WITHOUT_LOCKS);
     await create('Deployment', 'ledger');
-    await upgrade(NEW_DEFAULTS);
+    await upgrade(NEW_DEFAULTS, ...WITH_LOCKS);
     await expectFate('gated');
   });
 });
@@ -183,11 +187,11 @@ test("the upgrade of a namespace admin fails before any change, until it has the
     await site.kubectl(...bind(`system:aggregate-to-${part}`), '--user=ann', '-n', home);
   }
   const own = `operator.namespaces={${home}},rbac.roles=false,operator.priorityClass.create=false`;
-  await installRelease('--kube-as-user=ann', '--set', own);
+  await installRelease('--kube-as-user=ann', '--set', own, ...WITHOUT_LOCKS);
   const objects = () => site.kubectl('get', 'deployments,roles,services', '-n', home, '-o', 'yaml');
   const before = await objects();
   const asAdmin = (...options: readonly string[]) =>
-    upgrade('--kube-as-user=ann', NEW_DEFAULTS, ...options);
+    upgrade('--kube-as-user=ann', NEW_DEFAULTS, ...WITH_LOCKS, ...options);
 
   const message = (await failureOf(asAdmin())) ?? '';
   const [, values = ''] = /without them, set ([^\s"]+)/.exec(message) ?? [];
