@@ -269,7 +269,7 @@ for (const [writer, reader] of BOTH_WAYS) {
 
   it(`the ${reader} operator keeps the lowest limit of the Pods that the ${writer} one admitted`, async () => {
     const lock = `permits-${writer}`;
-    const pod = (role: string) => `${role}-${writer}`;
+    const pod = (role: string) => `${role}-${lock}`;
     const create = (role: string, permits: string) =>
       createPod(pod(role), lock, {}, { 'leasehold.dev/permits': permits });
     const first = startOperator(writer, '--pod-locks');
