@@ -128,7 +128,7 @@ class Driver:
             self.body(args, held)
 
     def do_lead(self, args: Args) -> None:
-        election = self.client.election(args["name"])
+        election = self.client.election(args["name"], exit_on_stuck_work=False)
         self.handle(args).cancel.set_result(election.stop)
 
         def work(term: leasehold.Held) -> None:
@@ -294,7 +294,9 @@ class AsyncDriver(Driver):
         self.run(self.scope(args, self.lock(args)), args)
 
     def do_lead(self, args: Args) -> None:
-        self.run(self.scope(args, self.client.election(args["name"])), args)
+        self.run(
+            self.scope(args, self.client.election(args["name"], exit_on_stuck_work=False)), args
+        )
 
     async def scope(self, args: Args, manager: leasehold.Lock | leasehold.Election) -> None:
         async with manager as held:

@@ -28,7 +28,7 @@ it('released clients keep their turn in a queue with front labels, and the relea
   await lock.enqueue('abxcdefghiyjkzl', 'bci', (identity) => {
     const version = 'xyz'.includes(identity) ? 'released' : 'current';
     const { connect } = load(join(PACKAGES[version], 'dist/index.js')) as typeof Library;
-    return connect({ kubeconfig, identity, ttl: LONG_TTL });
+    return connect({ kubeconfig, identity, ttl: LONG_TTL, checkPermissions: false });
   });
 
   expect(await lock.serve(10)).toEqual([
