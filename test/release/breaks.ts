@@ -66,14 +66,25 @@ export const BREAKS: readonly Break[] = [
   { step: '`trigger({ tick })` refuses a tick that has succeeded.' },
   {
     step: 'Work that overruns `atMost` keeps its run.',
-    compare: [{ programs: /^job\.run (with retries )?never ends, /, facts: ALL_BUT_VIOLATIONS }],
+    compare: [
+      {
+        programs: /^(job\.run( with retries)?|@Scheduled( with @\w+)?) never ends, /,
+        facts: ALL_BUT_VIOLATIONS,
+      },
+    ],
   },
   { step: 'One replica reports a tick that a run blocks.' },
 
   // Semaphores
   {
     step: 'Different numbers of permits share a semaphore.',
-    compare: [{ programs: /^methods: a semaphore with another limit$/, facts: ALL_BUT_VIOLATIONS }],
+    compare: [
+      {
+        programs:
+          /^(methods: a semaphore with another limit$|semaphore (without a resize|of a lock server) in a rollout of \{"permits")/,
+        facts: ALL_BUT_VIOLATIONS,
+      },
+    ],
   },
   {
     step: 'A pause stops all callers.',

@@ -5,9 +5,8 @@
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LONG_TERM } from '../../../harness/util/durations.ts';
 import { connect } from '../../../src/index.ts';
-import { LONG_TTL } from '../../../harness/util/durations.ts';
+import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
 
 const [kubeconfig = '', identity = '', option = '', endsAfter = '500'] = process.argv.slice(2);
 const options = { kubeconfig, identity, ttl: LONG_TTL, [option]: true };
