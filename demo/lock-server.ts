@@ -1,4 +1,5 @@
 import { connect } from '../src/index.ts';
+import { serve } from '../src/lock-server/server/serve.ts';
 import { tlsNetwork } from '../src/lock-server/server/tls-network.ts';
 import { initChild } from './child.ts';
 
@@ -8,6 +9,6 @@ const { settings, finishing } = initChild();
 const { kubeconfig, ttlSeconds } = settings;
 const leasehold = await connect({ kubeconfig, ttl: ttlSeconds * 1_000 });
 const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-await leasehold.serve('orders', { signal: finishing }, network);
+await serve(leasehold, 'orders', { signal: finishing, network });
 await leasehold.close();
 process.exit();

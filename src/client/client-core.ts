@@ -6,11 +6,8 @@ import { CircuitBreaker } from '../kube/transport/circuit-breaker.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import { LockServer } from '../lock-server/client/lock-server.ts';
 import { Service, withLongTtl } from '../lock-server/client/service.ts';
-import type { MemoryBudget } from '../lock-server/server/memory-budget.ts';
-import { PARTITIONS } from '../lock-server/server/messages.ts';
-import type { Endpoint, Network } from '../lock-server/server/network.ts';
-import type { LockServerHost } from '../lock-server/server/partition-host.ts';
-import { serve } from '../lock-server/server/serve.ts';
+import type { Network } from '../lock-server/server/network.ts';
+import type { ServerDeps } from '../lock-server/server/serve.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { Groups } from '../primitives/group/group.ts';
@@ -26,7 +23,6 @@ import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import { DeathDetector } from '../session/liveness/death-detector.ts';
 import { Sessions } from '../session/sessions.ts';
-import { linked } from '../util/abort.ts';
 import type { Deps } from '../util/deps.ts';
 import { OpenCalls } from '../callbacks/open-calls.ts';
 import { ReleaseWait } from '../callbacks/release-wait.ts';
@@ -71,12 +67,6 @@ export interface ClientSettings {
   readonly onShutdown?: OnShutdown;
   /** For a virtual clock: resolves when nothing advances it, so that `close()` stops waiting for a dead holder. */
   readonly untilTimeStops?: (() => Promise<void>) | undefined;
-}
-
-export interface ServeOptions {
-  readonly signal: AbortSignal;
-  readonly memory?: MemoryBudget;
-  readonly onReady?: (host: LockServerHost, endpoint: Endpoint) => void;
 }
 
 /**
@@ -211,21 +201,19 @@ export class ClientCore {
     return server;
   }
 
-  /** Runs a lock server until `signal` aborts or the client is closed; see {@link serve}. */
-  async serve(
-    name: string,
-    { signal, memory, onReady = () => undefined }: ServeOptions,
-    network = this.#network,
-  ): Promise<void> {
+  /** The components that a lock server runs on. Its callers import the server, so that other programs never load it. */
+  serverDeps(): ServerDeps {
     const { api, deps, sessions, deaths } = this.context;
-    const shards = this.shards.shards(serviceNames(name).shards, { count: PARTITIONS });
-    const { signal: end, unlink } = linked([signal, this.#ending.signal]);
-    const context = { api, deps, sessions, deaths, shards, network, memory, ttl: this.ttlMs };
-    try {
-      await serve(context, name, end, onReady);
-    } finally {
-      unlink();
-    }
+    return {
+      api,
+      deps,
+      sessions,
+      deaths,
+      allShards: this.shards,
+      network: this.#network,
+      ttl: this.ttlMs,
+      closing: this.#ending.signal,
+    };
   }
 
   /** See `Leasehold.drain()`. */

@@ -1,7 +1,7 @@
 import type { CircuitBreaker } from '../kube/transport/circuit-breaker.ts';
 import type { Requests } from '../kube/transport/requests.ts';
 import { LockServer } from '../lock-server/client/lock-server.ts';
-import type { Network } from '../lock-server/server/network.ts';
+import type { ServerDeps } from '../lock-server/server/serve.ts';
 import type { Election } from '../primitives/election/election.ts';
 import type { ElectionOptions } from '../primitives/election/options.ts';
 import type { Group } from '../primitives/group/group.ts';
@@ -31,7 +31,6 @@ import {
   RELEASE_WAIT_MS,
   type ClientSettings,
   type CloseCause,
-  type ServeOptions,
 } from './client-core.ts';
 import { ShutdownProxy } from './shutdown-proxy.ts';
 import { CLIENT_METHODS, ownerOf, SERVER_METHODS } from './signatures.ts';
@@ -161,9 +160,9 @@ export class Leasehold implements AsyncDisposable {
     return this.#core.server(name, (lock) => this.#proxy.wrapUncached(lock));
   }
 
-  /** @internal See {@link ClientCore.serve}. */
-  serve(name: string, options: ServeOptions, network?: Network): Promise<void> {
-    return this.#core.serve(name, options, network);
+  /** @internal See {@link ClientCore.serverDeps}. */
+  serverDeps(): ServerDeps {
+    return this.#core.serverDeps();
   }
 
   /** Returns the group with this name. No lock may have the same name. See `docs/guides/shards-and-counters.md`. */

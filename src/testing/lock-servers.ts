@@ -2,6 +2,7 @@ import { pause } from '../util/clock.ts';
 import { textOf } from '../util/errors.ts';
 import type { Leasehold } from '../client/leasehold.ts';
 import { EMBEDDED_SERVER } from '../diagnosis/lock-servers.ts';
+import { serve } from '../lock-server/server/serve.ts';
 import { membersOf, serviceOfMembers } from '../lock-server/server/service-names.ts';
 import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import type { ApiServer } from './api-server/api-server.ts';
@@ -62,7 +63,7 @@ export class LockServers {
     try {
       for await (const { members: all } of members.observe({ signal })) {
         if (all.every(({ session }) => session.startsWith(`${EMBEDDED_SERVER}-`))) {
-          own ??= serve(leasehold, service);
+          own ??= startServer(leasehold, service);
         } else {
           await own?.stop();
           own = undefined;
@@ -89,12 +90,12 @@ export class LockServers {
   }
 }
 
-function serve(leasehold: Leasehold, service: string): RunningServer {
+function startServer(leasehold: Leasehold, service: string): RunningServer {
   const end = new AbortController();
   const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-  const stopped = leasehold
-    .serve(service, { signal: end.signal }, network)
-    .catch((error: unknown) => warn(service, error));
+  const stopped = serve(leasehold, service, { signal: end.signal, network }).catch(
+    (error: unknown) => warn(service, error),
+  );
   return {
     stop: async () => {
       end.abort();

@@ -5,6 +5,7 @@ import type { Lease } from '../protocol/lease.ts';
 import { leaseName, sessionPrefix } from '../protocol/lease-name.ts';
 import { parseRecord, type LockRecord } from '../protocol/record.ts';
 import type { LockServerHost as ServingHost } from '../lock-server/server/partition-host.ts';
+import { serve } from '../lock-server/server/serve.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import { partitionOf } from '../lock-server/server/messages.ts';
 import type { Entry as ServedEntry } from '../lock-server/server/lock-state.ts';
@@ -112,7 +113,7 @@ export class TestCluster implements AsyncDisposable {
     const { namespace } = leasehold;
     const onReady = (host: ServingHost): void =>
       void this.#served.push({ service, namespace, host });
-    void leasehold.serve(service, { signal: new AbortController().signal, onReady });
+    void serve(leasehold, service, { signal: new AbortController().signal, onReady });
     return process;
   }
 

@@ -2,8 +2,7 @@ import type { Mode } from '../../protocol/mode.ts';
 import type { Held, Hold } from '../../primitives/hold/held.ts';
 import { ProcessHold, type LossReport } from '../../primitives/hold/process-hold.ts';
 import type { Caller } from '../../primitives/hold/backend.ts';
-import type { LowerLimit, WireClaim } from '../server/messages.ts';
-import { fenceOf } from '../server/queries.ts';
+import { fenceOf, type LowerLimit, type WireClaim } from '../server/messages.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { PartitionClient } from './partition-client.ts';
 

@@ -117,6 +117,11 @@ export function partitionOf(lock: string): number {
   return ((hash >>> 16) ^ hash) & (PARTITIONS - 1);
 }
 
+/** Builds a fencing token: the epoch in the upper 34 bits, and the counter in the lower 29 bits. */
+export function fenceOf(epoch: number, counter: number): bigint {
+  return (BigInt(epoch) << 29n) | BigInt(counter);
+}
+
 const MODES: ReadonlySet<unknown> = new Set<Mode>(['exclusive', 'shared', 'permit']);
 const MAX_PERMITS = 1_000_000;
 

@@ -1,5 +1,5 @@
 import type { LockServerHost } from './partition-host.ts';
-import { partitionOf, type AdminQuery } from './messages.ts';
+import { fenceOf, partitionOf, type AdminQuery } from './messages.ts';
 import type { Entry, LockState } from './lock-state.ts';
 import type { Limits, Partition } from './partition.ts';
 
@@ -187,9 +187,4 @@ function snapshotOf({ name, holders, queue }: LockState): LockSnapshot {
     queue: queue.slice(0, MAX_ENTRIES).map(entryInfo),
     waiting: queue.length,
   };
-}
-
-/** Builds a fencing token: the epoch in the upper 34 bits, and the counter in the lower 29 bits. */
-export function fenceOf(epoch: number, counter: number): bigint {
-  return (BigInt(epoch) << 29n) | BigInt(counter);
 }

@@ -1,4 +1,4 @@
-import { firstAbort } from '../../util/abort.ts';
+import { firstAbort, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { chosenCrashDelayOf, crashDelayFor } from '../../protocol/crash-delay.ts';
 import { entryOf } from '../../protocol/schedule.ts';
@@ -9,13 +9,13 @@ import { errorOf } from '../../kube/status-error.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { DeathDetector } from '../../session/liveness/death-detector.ts';
 import type { Sessions } from '../../session/sessions.ts';
-import type { Shards } from '../../primitives/shards/shards.ts';
+import type { AllShards, Shards } from '../../primitives/shards/shards.ts';
 import type { OwnedShard } from '../../primitives/shards/shard-worker.ts';
 import { withIdle } from './recovery-state.ts';
 import { Endpoints } from './address.ts';
 import { LockServerHost } from './partition-host.ts';
 import { MemoryBudget } from './memory-budget.ts';
-import { MAX_LOCKS_PER_CLIENT } from './messages.ts';
+import { MAX_LOCKS_PER_CLIENT, PARTITIONS } from './messages.ts';
 import { serviceNames } from './service-names.ts';
 import type { Endpoint, Listening, Network } from './network.ts';
 import { handleQuery } from './queries.ts';
@@ -61,30 +61,55 @@ export const LIMITS = {
   ofPartition: 50_000,
 } as const;
 
-export interface ServeContext extends TermContext {
+/** The components of the client in which a server runs. */
+export interface ServerDeps extends TermContext {
   readonly sessions: Sessions;
   readonly deaths: DeathDetector;
-  readonly shards: Shards;
+  readonly allShards: AllShards;
   readonly network: Network;
-  /** The memory budget. If undefined, memory use is not limited. */
-  readonly memory?: MemoryBudget | undefined;
   /** The TTL of this process's session, in milliseconds. */
   readonly ttl: number;
+  /** Aborts when the client starts to close. */
+  readonly closing: AbortSignal;
+}
+
+export interface ServeOptions {
+  readonly signal: AbortSignal;
+  /** The default is the client's network. */
+  readonly network?: Network;
+  /** The memory budget. If undefined, memory use is not limited. */
+  readonly memory?: MemoryBudget;
+  /** Called when clients can connect. */
+  readonly onReady?: (host: LockServerHost, endpoint: Endpoint) => void;
 }
 
 /**
- * Runs one server of a service until `signal` aborts, and then hands its partitions over.
+ * Runs one server of a service until `signal` aborts or the client is closed, and then hands its partitions over.
  *
- * @param onReady - called when clients can connect
  * @throws LeaseholdError if the API server rejects a request permanently; the network error if the server cannot listen
  */
 export async function serve(
-  context: ServeContext,
+  client: { serverDeps(): ServerDeps },
   name: string,
-  signal: AbortSignal,
-  onReady: (host: LockServerHost, endpoint: Endpoint) => void,
+  options: ServeOptions,
 ): Promise<void> {
-  const { api, deps, sessions, shards, network, memory = new MemoryBudget() } = context;
+  const context = client.serverDeps();
+  const shards = context.allShards.shards(serviceNames(name).shards, { count: PARTITIONS });
+  const { signal, unlink } = linked([options.signal, context.closing]);
+  try {
+    await serveShards(context, name, shards, { ...options, signal });
+  } finally {
+    unlink();
+  }
+}
+
+async function serveShards(
+  context: ServerDeps,
+  name: string,
+  shards: Shards,
+  { signal, network = context.network, memory = new MemoryBudget(), onReady }: ServeOptions,
+): Promise<void> {
+  const { api, deps, sessions } = context;
   const { clock } = deps;
   // Watch this server's own session, to notice immediately if the session is lost. After a forced deletion of the
   // server's Pod, the server has only two seconds to hand over its partitions.
@@ -140,7 +165,7 @@ export async function serve(
       createService(context, name, ttl, signal),
     );
     const { address, key } = listening;
-    onReady(host, listening);
+    onReady?.(host, listening);
     const endpoints = new Endpoints(name, deps);
     await shards.runAs(servePartition, {
       signal,
@@ -160,7 +185,7 @@ export async function serve(
  *
  * @param ttl - the clients' TTL, in milliseconds
  */
-function sessionWatcher({ api, deps, deaths }: ServeContext, name: string, ttl: number) {
+function sessionWatcher({ api, deps, deaths }: ServerDeps, name: string, ttl: number) {
   const { clock } = deps;
   let watched = 0;
   return (session: string, uid: string | undefined, onDead: () => void): (() => void) => {

@@ -1,4 +1,5 @@
 import { ServerMetrics } from '../../../src/cli/commands/server/metrics.ts';
+import { serve } from '../../../src/lock-server/server/serve.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import type { Scrape } from './prometheus.ts';
 
@@ -35,7 +36,7 @@ export class LockServerWorld {
     });
     const process = this.cluster.process(pod, { ttl, onEvent: metrics.observe });
     const onReady = (host: ServerMetrics['host']): void => void (metrics.host = host);
-    void process.leasehold.serve('orders', { signal: new AbortController().signal, onReady });
+    void serve(process.leasehold, 'orders', { signal: new AbortController().signal, onReady });
     const server: MonitoredServer = {
       process,
       load: 0.1,

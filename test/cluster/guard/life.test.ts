@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
+import { serve } from '../../../src/lock-server/server/serve.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { DAILY_CRON } from '../../support/daily.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
@@ -328,11 +329,11 @@ test('given candidates from several Pods, the candidate with the highest priorit
 });
 
 /** Runs a lock server in a Pod, until the returned function is called. */
-async function serve(pod: Pod) {
+async function startServer(pod: Pod) {
   const { leasehold } = await join(pod);
   const ending = new AbortController();
   const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-  const serving = leasehold.serve('orders', { signal: ending.signal }, network);
+  const serving = serve(leasehold, 'orders', { signal: ending.signal, network });
   return async () => {
     ending.abort();
     await serving;
@@ -341,12 +342,12 @@ async function serve(pod: Pod) {
 }
 
 test('held locks survive a handover between two lock servers', async () => {
-  const endFirst = await serve(victim);
+  const endFirst = await startServer(victim);
   const { leasehold } = await join(thief);
   const names = Array.from({ length: 40 }, (_, order) => `order-${String(order)}`);
   const locks = names.map((name) => leasehold.server('orders').lock(name));
   const before = await Promise.all(locks.map((lock) => lock.acquire()));
-  const endSecond = await serve(thief);
+  const endSecond = await startServer(thief);
   await endFirst();
   expect(before.filter(({ valid }) => !valid)).toEqual([]);
   await Promise.all(before.map((held) => held.release()));

@@ -1,5 +1,6 @@
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import type { Leasehold } from '../../../src/index.ts';
+import { serve } from '../../../src/lock-server/server/serve.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 
 /**
@@ -13,7 +14,7 @@ export async function serveWithLongTtl(
   const leasehold = await connect({ ttl: LONG_TTL });
   const stop = new AbortController();
   const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-  const stopped = leasehold.serve(service, { signal: stop.signal }, network);
+  const stopped = serve(leasehold, service, { signal: stop.signal, network });
   return {
     async [Symbol.asyncDispose]() {
       stop.abort();

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Leasehold } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
+import { serve } from '../../../src/lock-server/server/serve.ts';
 import { membersOf } from '../../../src/lock-server/server/service-names.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
@@ -52,7 +53,7 @@ describe('an embedded API server with lock servers', () => {
       const held = await leasehold.server('own').lock('order-17').acquire();
       const own = await connectToServer(server, { identity: 'own-server', ttl: '30s' });
       const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-      const serving = own.serve('own', { signal: new AbortController().signal }, network);
+      const serving = serve(own, 'own', { signal: new AbortController().signal, network });
       await servedOnlyBy('own', 'own-server-');
       await leasehold.server('own').lock('order-18').acquire();
       await own.close();

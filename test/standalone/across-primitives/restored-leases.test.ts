@@ -4,6 +4,7 @@ import { Leasehold } from '../../../src/client/leasehold.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { collectionPath } from '../../../src/kube/lease/lease-list.ts';
+import { serve } from '../../../src/lock-server/server/serve.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { isPodSession } from '../../../src/protocol/pod-lock/entry.ts';
 import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
@@ -127,11 +128,11 @@ describe.each(['default', 'staging'])('after a restore from namespace default to
     { tags: 'long' },
     async () => {
       const { signal } = new AbortController();
-      void original.leasehold.serve('orders', { signal });
+      void serve(original.leasehold, 'orders', { signal });
       const held = await soon(original.leasehold.server('orders').lock('x').acquire());
       const server = (await restored()).server('orders');
       await expect(soon(server.lock('free').acquire({ timeout: '5s' }))).rejects.toThrow();
-      void start('server', target).leasehold.serve('orders', { signal });
+      void serve(start('server', target).leasehold, 'orders', { signal });
       expect((await soon(server.lock('x').acquire())).fence).toBeGreaterThan(held.fence);
       expect(held.valid).toBe(isCopy);
     },

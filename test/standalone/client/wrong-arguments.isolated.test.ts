@@ -143,7 +143,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     latch: ['throws', 'a', { count: 1 }],
     barrier: ['throws', 'a', { parties: 1 }],
     close: ['fails'],
-    serve: 'internal',
+    serverDeps: 'internal',
     closeBy: 'internal',
     drain: 'internal',
     untilClosed: 'internal',

@@ -122,7 +122,8 @@ async function runServer(
   const httpPort = portOf('--http-port', flags.httpPort);
   const advertise = advertised(flags.advertise, process.env.POD_IP);
   const memory = new MemoryBudget(memoryLimitOf(flags.memoryLimit));
-  const [{ tlsNetwork }, { ServerMetrics }, { serveProbes }] = await Promise.all([
+  const [{ serve }, { tlsNetwork }, { ServerMetrics }, { serveProbes }] = await Promise.all([
+    import('../../../lock-server/server/serve.ts'),
     import('../../../lock-server/server/tls-network.ts'),
     import('./metrics.ts'),
     import('../../../cli-runtime/metrics/probe-server.ts'),
@@ -159,9 +160,9 @@ async function runServer(
         `serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`,
       );
     };
-    const serve = (signal: AbortSignal): Promise<void> =>
-      leasehold.serve(name, { signal, memory, onReady }, network);
-    if (advertise ?? process.env.KUBERNETES_SERVICE_HOST) await serve(signals.waiting);
+    const serveUntil = (signal: AbortSignal): Promise<void> =>
+      serve(leasehold, name, { signal, network, memory, onReady });
+    if (advertise ?? process.env.KUBERNETES_SERVICE_HOST) await serveUntil(signals.waiting);
     else {
       const { serveIfReachable } = await import('./reachability.ts');
       const group = leasehold.group(membersOf(name));
@@ -172,7 +173,7 @@ async function runServer(
         network,
         servers: async (signal: AbortSignal) => (await group.status({ signal })).holders,
       };
-      await serveIfReachable(deps, signals.waiting, serve);
+      await serveIfReachable(deps, signals.waiting, serveUntil);
     }
   } finally {
     await leasehold.close();

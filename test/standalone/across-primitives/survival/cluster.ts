@@ -1,5 +1,6 @@
 import { seeded } from '../../../../harness/util/random.ts';
 import { Leasehold } from '../../../../src/client/leasehold.ts';
+import { serve } from '../../../../src/lock-server/server/serve.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { LeaseholdEvent } from '../../../../src/util/events.ts';
@@ -55,6 +56,7 @@ export class Cluster extends World implements PodCluster {
       client,
       events,
       isAlive: () => process.alive,
+      serve: (name, signal) => serve(client, name, { signal }),
       closeOnSignal: () => client.closeBy('signal'),
       kill: () => {
         process.crash();

@@ -236,7 +236,7 @@ export const barrier: Driver = {
   },
 };
 
-const serve: Program = (pod) => pod.client.serve(NAME, { signal: pod.finishing });
+const serve: Program = (pod) => pod.serve(NAME);
 
 function takeServed(pod: Pod, name: string, work?: () => Promise<void>) {
   const served = pod.client.server(NAME).lock(name);

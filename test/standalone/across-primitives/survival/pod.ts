@@ -43,6 +43,7 @@ interface Container {
   readonly client: Leasehold;
   readonly events: readonly LeaseholdEvent[];
   readonly isAlive: () => boolean;
+  serve(name: string, signal: AbortSignal): Promise<void>;
   closeOnSignal(): Promise<void>;
   kill(): void;
   disconnect(): void;
@@ -133,6 +134,11 @@ export class Pod {
   ): Promise<void> {
     const [who, isRelied] = [this.client.identity, this.#container.isAlive];
     await this.cluster.during({ name, who, fence, isRelied, isStolen: false, ...mode }, work);
+  }
+
+  /** Runs a lock server until {@link finish}. */
+  serve(name: string): Promise<void> {
+    return this.#container.serve(name, this.finishing);
   }
 
   /** Aborts when a holder shall end its work. */

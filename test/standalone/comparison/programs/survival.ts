@@ -1,4 +1,6 @@
 /** The table of crashes and rollouts, in a `TestCluster`. That has no operator and no silent failover. */
+import type { Leasehold } from '../../../../src/index.ts';
+import { serve } from '../../../../src/lock-server/server/serve.ts';
 import type { Grant } from '../../sim/invariants/claims.ts';
 import type { Driver } from '../../across-primitives/survival/drivers.ts';
 import { Pod, type PodCluster, type Settings } from '../../across-primitives/survival/pod.ts';
@@ -23,6 +25,15 @@ const FAULTS = {
   'a lost node': (holder: Pod) => holder.disconnect(),
   'a shutdown': (holder: Pod) => void holder.terminate(),
 };
+
+/** The client of release 0.12 runs a lock server through an internal method. */
+function serveInBuild(
+  client: Leasehold & { serve?(name: string, options: { signal: AbortSignal }): Promise<void> },
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  return client.serve?.(name, { signal }) ?? serve(client, name, { signal });
+}
 
 /** Checks nothing: what goes wrong in only one version shows in the trace. */
 class TracedCluster implements PodCluster {
@@ -55,6 +66,8 @@ class TracedCluster implements PodCluster {
       client,
       events: process.events,
       isAlive: () => true,
+      serve: (name, signal) =>
+        trace.call(`${role}.serve`, serveInBuild(process.leasehold, name, signal)),
       closeOnSignal: () => client.close(),
       kill: () => process.crash(),
       disconnect: () => process.disconnect(),

@@ -1,4 +1,5 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
+import { serve } from '../../../../src/lock-server/server/serve.ts';
 import { firstAbort } from '../../../../src/util/abort.ts';
 import { leadOnce } from '../../../../harness/util/lead-once.ts';
 
@@ -67,7 +68,7 @@ export const PROGRAMS = {
   },
   barrier: ({ leasehold }) => leasehold.barrier('x', { parties: 3 }).arrive(),
   'lock server': ({ leasehold, isFirst, work }) =>
-    isFirst ? leasehold.server('x').lock('y').run(work) : leasehold.serve('x', { signal: NEVER }),
+    isFirst ? leasehold.server('x').lock('y').run(work) : serve(leasehold, 'x', { signal: NEVER }),
   operator: ({ leasehold, work }) =>
     Promise.all([
       leasehold.lock('database').run(work),

@@ -1,8 +1,7 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { abandonedAttempts } from '../../../../src/protocol/session-lease.ts';
 import type { LockServerHost } from '../../../../src/lock-server/server/partition-host.ts';
-import { PARTITIONS } from '../../../../src/lock-server/server/messages.ts';
-import { fenceOf } from '../../../../src/lock-server/server/queries.ts';
+import { fenceOf, PARTITIONS } from '../../../../src/lock-server/server/messages.ts';
 import { FaultFreeChecker } from '../fault-free-checker.ts';
 import { CONNECTIONS } from '../faults/connections.ts';
 import { MACHINES } from '../faults/machines.ts';

@@ -4,6 +4,7 @@ import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts'
 import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import type { LockServer } from '../../../../src/lock-server/client/lock-server.ts';
 import type { LockServerHost as ServingHost } from '../../../../src/lock-server/server/partition-host.ts';
+import { serve } from '../../../../src/lock-server/server/serve.ts';
 import type { Election } from '../../../../src/primitives/election/election.ts';
 import type { ElectionOptions, StandOptions } from '../../../../src/primitives/election/options.ts';
 import type { Leadership } from '../../../../src/primitives/election/term.ts';
@@ -263,7 +264,7 @@ export class VirtualProcess {
     signal: AbortSignal,
     onReady: (host: ServingHost) => void = () => undefined,
   ): Promise<void> {
-    return this.#core.serve(name, { signal, onReady });
+    return serve(this.#core, name, { signal, onReady });
   }
 
   /** Returns the record that the invariant checkers keep for this held lock or leadership term. */
