@@ -13,7 +13,7 @@ export const connections: Rules = {
     shownBy: { test: 'test/standalone/transport/tls-session.test.ts' },
   },
   'connections-never-back-off': {
-    rule: 'The gap between new connections then grows',
+    rule: 'The gap between new connections grows',
     without: 'The handshakes of a fleet keep a weak API server down.',
     file: HEALTH,
     find: 'Math.min(gapMs, maxGapMs)',
@@ -21,7 +21,7 @@ export const connections: Rules = {
     shownBy,
   },
   'last-hedges-back-off': {
-    rule: 'With the default TTL, that covers all hedges',
+    rule: 'with the default TTL, no hedge waits',
     without: 'A hang that ends in time still costs the holds.',
     file: 'src/session/keep-alive.ts',
     find: 'validForMs > LAST_CHANCE_MS',
@@ -29,7 +29,7 @@ export const connections: Rules = {
     shownBy,
   },
   'all-probes-back-off': {
-    rule: 'a probe, if only unlimited waits and cleanups depend on it',
+    rule: 'A probe waits for that gap if only cleanups and unlimited waits depend on it',
     without: 'Calls time out after a hang has ended.',
     file: 'src/kube/transport/circuit-breaker.ts',
     find: 'mayConnect(this.#canAllWait)',
@@ -45,7 +45,7 @@ export const connections: Rules = {
     shownBy: { test: 'test/standalone/transport/stretched-timeout.test.ts' },
   },
   'fleet-returns-at-once': {
-    rule: 'the client replaces a lost session only after a probe has taken less than 1 s',
+    rule: 'the client replaces a lost session only after a probe has been quick enough',
     without: 'The new sessions of a fleet expire in the backlog that they cause.',
     file: 'src/kube/transport/circuit-breaker.ts',
     find: 'await this.#cooldown.wait(waiter, signal);',
@@ -77,7 +77,7 @@ export const connections: Rules = {
     shownBy: { scenario: 'recoveries', seeds: [1, 8], breaks: ['stuck', 'tick-missed'] },
   },
   'new-sessions-hedge-at-once': {
-    rule: 'spaces its hedges by 1.2 times the latest latency',
+    rule: 'spaces its hedges by the latest latency',
     without: 'The new sessions of a fleet expire behind the handshakes of their own hedges.',
     file: 'src/session/hedge-delay.ts',
     find: 'HEADROOM * backlogMs',

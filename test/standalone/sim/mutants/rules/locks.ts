@@ -128,7 +128,7 @@ export const locks: Rules = {
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'empty-record-is-kept': {
-    rule: 'It deletes the record if nobody is left',
+    rule: 'Settle deletes the record if nobody is left',
     without: 'Each lock leaves an unused Lease behind.',
     file: 'src/protocol/settle.ts',
     find: 'holders.length === 0 && waiting === 0 && !blocked && !isKeptWhenEmpty(record)',
@@ -202,7 +202,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/across-primitives/edited-leases.test.ts' },
   },
   'withdrawal-removes-holder': {
-    rule: 'A merge patch removes the queue entry, and never a holder entry',
+    rule: 'a merge patch that removes the queue entry, and never a holder entry',
     without:
       'A waiter leaves a full queue for a while, and is granted the lock meanwhile. It holds, but its entry is removed.',
     file: 'src/primitives/lock/writes.ts',
@@ -212,7 +212,7 @@ export const locks: Rules = {
     shownBy: { test: 'test/standalone/crowds/full-queue.test.ts' },
   },
   'cancel-ignores-grant': {
-    rule: 'If the response shows that it was granted meanwhile, the client releases it',
+    rule: 'If the response shows that the lock was granted meanwhile, the client releases it',
     without:
       'The lock is granted to a wait that has just been cancelled, and stays with it as long as the process lives.',
     file: 'src/primitives/lock/acquisition.ts',

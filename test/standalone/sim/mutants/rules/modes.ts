@@ -133,7 +133,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/crowds/extending-holders.test.ts' },
   },
   'extend-delays-past-limit': {
-    rule: 'A holder skips no cycle if its published limit is less than 3 s away',
+    rule: 'A holder whose published limit is near writes at its first chance',
     without: 'A valid hold looks overdue.',
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: 'MIN_PUBLISHED_LEFT_MS = 3_000',
@@ -181,7 +181,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/locks/local-turns.test.ts' },
   },
   'turns-block-the-event-loop': {
-    rule: 'Once the event loop has not turned for 160 ms, the next caller needs a new grant',
+    rule: 'If turns block the event loop, the next caller needs a new grant',
     without: 'A batch of short synchronous calls loses the session.',
     file: 'src/primitives/lock/local-turns.ts',
     find: 'const MAX_BLOCKED_MS = 160;',
@@ -221,7 +221,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/locks/local-turns.test.ts' },
   },
   'permit-passes-after-long-hold': {
-    rule: 'No permit passes after a hold of 64 round trips',
+    rule: 'No permit passes after a long hold',
     without: 'Long jobs that end together keep their permits from the queue.',
     file: 'src/primitives/lock/local-turns.ts',
     find: 'const LONG_HOLD_ROUND_TRIPS = 64;',
@@ -237,7 +237,7 @@ export const modes: Rules = {
     shownBy: { test: 'test/standalone/locks/local-turns.test.ts' },
   },
   'permit-queue-stands-still': {
-    rule: 'Any other waiter is served once it has been the first for a window',
+    rule: 'Any other waiter for permits is served once it has been the first for a window',
     without: 'Waiters of busy processes stay in the queue, and look stuck.',
     file: 'src/primitives/lock/local-turns.ts',
     find: '>= this.#windowMs ? [first] : [];',

@@ -109,7 +109,7 @@ export const outages: Rules = {
     shownBy,
   },
   'hedge-hides-doubt': {
-    rule: 'the outcome is unknown, because the other one may have caused that',
+    rule: 'the outcome is unknown, because the other request may have caused that',
     without: 'A write that has taken effect counts as failed.',
     file: HEDGING,
     find: "method === 'GET' ?",
@@ -117,7 +117,7 @@ export const outages: Rules = {
     shownBy: HEDGING_TEST,
   },
   'hedges-are-free': {
-    rule: 'Each hedge takes one of 16 tokens',
+    rule: 'A token bucket limits the hedges',
     without: 'Slow writes double the load on the API server.',
     file: HEDGING,
     find: 'this.#tokens -= 1;',
@@ -125,7 +125,7 @@ export const outages: Rules = {
     shownBy,
   },
   'blocked-loop-is-overdue': {
-    rule: 'or in a blocked event loop does not make a request overdue',
+    rule: 'Time in a blocked event loop does not make a request overdue',
     without: 'Each pause of the process causes probes and hedges.',
     file: OVERDUE,
     find: 'now - since <= 1.5 * STEP_MS',
@@ -141,7 +141,7 @@ export const outages: Rules = {
     shownBy: QUEUE_TEST,
   },
   'burst-never-ends': {
-    rule: 'It ends when a caller gives up',
+    rule: 'A burst ends when a caller gives up',
     without: 'Under overload, releases wait behind new calls.',
     file: QUEUE,
     find: "this.#backlog = 'overload';",
@@ -173,7 +173,7 @@ export const outages: Rules = {
     shownBy,
   },
   'slow-is-dead': {
-    rule: 'three times the latency of the slowest renewal',
+    rule: 'Renewals and probes go by the slowest of their recent responses',
     without: 'All clients of an overloaded API server reopen their watches again and again.',
     file: OVERDUE,
     find: 'const LATENCY_FACTOR = 3;',

@@ -13,7 +13,7 @@ export const repair: Rules = {
     shownBy: { test: 'test/standalone/repair/resign.test.ts' },
   },
   'resized-whatever-is-shown': {
-    rule: 'a compare-and-swap on what the person saw / set or remove `leasehold.dev/permits`',
+    rule: 'a compare-and-swap on what the person saw / sets or removes `leasehold.dev/permits`',
     without:
       'Two people change the number of permits. The second one undoes the change of the first without seeing it.',
     file: 'src/primitives/lock/resize.ts',
@@ -31,7 +31,7 @@ export const repair: Rules = {
     shownBy: { test: 'test/standalone/repair/revoke.test.ts' },
   },
   'force-takes-whoever-holds': {
-    rule: "settle with that holder's entry leaving",
+    rule: "settles with that holder's entry leaving",
     without: 'The holder has released meanwhile, and the next one loses the lock.',
     file: 'src/admin/repair/release-by-force.ts',
     find: '!holderIds(record).includes(holder.id)',

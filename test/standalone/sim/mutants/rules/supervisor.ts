@@ -28,7 +28,7 @@ export const supervisor: Rules = {
     shownBy: { scenario: 'supervisor', seeds: [1, 40], breaks: ['dropped'] },
   },
   'supervisor-leaves-the-session': {
-    rule: 'revokes each session, 50 ms later at most, by a merge patch with the `uid` and no `resourceVersion`',
+    rule: 'revokes each session by a merge patch with the `uid` and no `resourceVersion`',
     without:
       'A late renewal or CREATE of the dead process names a session that counts as living for a TTL.',
     file: 'src/supervisor/reclaim.ts',
@@ -37,7 +37,7 @@ export const supervisor: Rules = {
     shownBy: { test: 'test/standalone/supervisor/supervisor.test.ts' },
   },
   'supervisor-does-not-look-again': {
-    rule: 'reads the locks again, 100 ms later, for attempts that it has not found',
+    rule: 'reads the locks again, for attempts that it has not found',
     without:
       'A CREATE that arrives at the moment of the death holds the lock until a waiter finds the revoked session.',
     file: 'src/supervisor/reclaim.ts',
