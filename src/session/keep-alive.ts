@@ -16,6 +16,7 @@ import {
 } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { MAX_GAP_MS } from '../kube/transport/server-health.ts';
+import { Urgency } from '../kube/transport/urgency.ts';
 import { hedgeDelayMs } from './hedge-delay.ts';
 import { RenewalLog } from './renewal-log.ts';
 
@@ -291,7 +292,7 @@ export class KeepAlive {
         signal,
         lane: 'heartbeats',
         needsNewConnection,
-        canWait: needsNewConnection ? this.#canHedgeWait(pending, left) : undefined,
+        urgency: needsNewConnection ? this.#hedgeUrgency(pending, left) : undefined,
         isCallerManaged: true,
         onSent: () => (pending.lastSentAt = this.#clock.now()),
       };
@@ -336,10 +337,11 @@ export class KeepAlive {
   }
 
   /** Returns undefined for a hedge that must not back off at all, because it may save a hold. */
-  #canHedgeWait(pending: PendingRenewal, validForMs: number): RequestLimits['canWait'] {
+  #hedgeUrgency(pending: PendingRenewal, validForMs: number): Urgency | undefined {
     // Any new connection of the client restarts the gap, so other requests could starve this renewal.
     const isStarved = this.#clock.now() >= pending.lastSentAt + MAX_GAP_MS;
-    return validForMs > LAST_CHANCE_MS && !isStarved ? () => !pending.isOutdated : undefined;
+    const mayBackOff = validForMs > LAST_CHANCE_MS && !isStarved;
+    return mayBackOff ? Urgency.unlimitedWhile(() => !pending.isOutdated) : undefined;
   }
 
   /** Handles a failed renewal, and returns whether to retry immediately. */

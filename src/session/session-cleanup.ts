@@ -4,6 +4,7 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { RetryPolicy } from '../kube/lease/retry-policy.ts';
 import type { Outcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
+import { Urgency } from '../kube/transport/urgency.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { asRevoked, isSessionRevoked } from '../protocol/session-lease.ts';
 import { isAborted, unlessAborted } from '../util/abort.ts';
@@ -103,10 +104,10 @@ export class SessionCleanup {
   async #removeOrRevoke(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
     const { clock } = this.#deps;
     const shutdownSignal = this.#closing;
-    const canWait = (): boolean => !shutdownSignal.aborted;
-    const retries = { canWait, retriedUntil: shutdownSignal };
+    const urgency = Urgency.unlimitedWhile(() => !shutdownSignal.aborted);
+    const retries = { urgency, retriedUntil: shutdownSignal };
     const backOff = (): Promise<void> | undefined =>
-      canWait() ? this.#api.waitOutBackoff({ canWait }, shutdownSignal) : undefined;
+      shutdownSignal.aborted ? undefined : this.#api.waitOutBackoff(urgency, shutdownSignal);
     const get = async (name: string): Promise<Outcome<Lease>> => {
       await backOff();
       return this.#api.get(name, { ...LIMITS, ...retries });

@@ -12,7 +12,7 @@ import { isSessionRevoked, newSessionLease } from '../protocol/session-lease.ts'
 import type { Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
-import type { BackoffWaiter, CanWait } from '../kube/transport/requests.ts';
+import { ABORTABLE, IMMEDIATE, UNLIMITED, Urgency } from '../kube/transport/urgency.ts';
 import { errorOf, retryAfterOf } from '../kube/status-error.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes, type Attempt } from './session.ts';
@@ -50,9 +50,8 @@ interface CallerOptions {
   readonly failsFast?: boolean;
   /** Whether the caller repeats a failed try at once. Such callers in all processes should return together after an outage. */
   readonly isPolling?: boolean;
-  readonly canWait?: CanWait | undefined;
-  /** The caller's deadline, or Infinity. A caller that states none is due at once, as a try or a job is. */
-  readonly dueAt?: () => number;
+  /** A caller that states none is due at once, as a try or a job is. */
+  readonly urgency?: Urgency;
 }
 
 /** The longest backoff of a CREATE within `POLLING_MS` after the call of a polling caller. */
@@ -244,15 +243,10 @@ export class Sessions {
     this.#starting = undefined;
   }
 
-  readonly #allCallers: BackoffWaiter = {
-    canWait: () =>
-      !this.#closing.signal.aborted && [...this.#callers].every(({ canWait }) => canWait?.()),
-    dueAt: () =>
-      [...this.#callers].reduce(
-        (min, { dueAt }) => Math.min(min, dueAt?.() ?? -Infinity),
-        Infinity,
-      ),
-  };
+  readonly #urgency = Urgency.combine(() => [
+    ...[...this.#callers].map(({ urgency = IMMEDIATE }) => urgency),
+    this.#closing.signal.aborted ? ABORTABLE : UNLIMITED,
+  ]);
 
   /** @param isReplacement - whether the previous session was lost */
   async #start(isReplacement: boolean): Promise<Session> {
@@ -260,8 +254,7 @@ export class Sessions {
     // Whatever has ended the previous session may end each new one at once.
     const delayMs = isReplacement ? this.#replacements.next() : 0;
     if (delayMs > 0) await pause(clock, delayMs, this.#closing.signal);
-    const backoff =
-      isReplacement && this.#api.waitOutBackoff(this.#allCallers, this.#closing.signal);
+    const backoff = isReplacement && this.#api.waitOutBackoff(this.#urgency, this.#closing.signal);
     if (backoff) await backoff;
     if (isAborted(this.#closing.signal)) throw closed();
     const suffix = randomHex(random);
@@ -278,7 +271,7 @@ export class Sessions {
     const limits = {
       lane: 'heartbeats',
       signal: this.#abortCreate.signal,
-      canWait: this.#allCallers.canWait,
+      urgency: this.#urgency,
       retriedUntil: this.#closing.signal,
     } as const;
     for (;;) {
@@ -312,7 +305,7 @@ export class Sessions {
         if (failsFast) reject(errorOf(confirmed, `create ${what}`));
       }
       await pause(clock, delay, this.#closing.signal);
-      await this.#api.waitOutBackoff(this.#allCallers, this.#closing.signal);
+      await this.#api.waitOutBackoff(this.#urgency, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
   }

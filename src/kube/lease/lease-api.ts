@@ -9,7 +9,8 @@ import { MutatedWrites, type MutationDeps } from './mutated-writes.ts';
 import { ServerClock } from './server-clock.ts';
 import type { Done, LeaseOutcome, Outcome, Unknown } from '../outcome.ts';
 import { Permissions, isStarting } from '../transport/denials.ts';
-import type { BackoffWaiter, CanWait, KubeRequest, Requests } from '../transport/requests.ts';
+import type { KubeRequest, Requests } from '../transport/requests.ts';
+import type { Urgency } from '../transport/urgency.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 import { DEFAULT_TTL_SECONDS } from '../../protocol/validity.ts';
 import { JSON_PATCH } from '../transport/request-body.ts';
@@ -49,11 +50,10 @@ export interface RequestLimits extends Pick<
   | 'onSent'
   | 'lane'
   | 'needsNewConnection'
-  | 'canWait'
+  | 'urgency'
   | 'retriedUntil'
   | 'isCallerManaged'
   | 'priority'
-  | 'dueAt'
   | 'waitsWhile'
   | 'hedging'
 > {
@@ -105,9 +105,9 @@ export interface LeaseApi {
   /** See {@link Requests.isOverloaded}. */
   isOverloaded(): boolean;
   /** See {@link Requests.expectEvents}. */
-  expectEvents(canWait?: CanWait): (() => void) | undefined;
+  expectEvents(urgency?: Urgency): (() => void) | undefined;
   /** See {@link Requests.waitOutBackoff}. */
-  waitOutBackoff(waiter: BackoffWaiter, signal: AbortSignal): Promise<void> | undefined;
+  waitOutBackoff(urgency: Urgency, signal: AbortSignal): Promise<void> | undefined;
   /** The bounds are infinite before the first response, and for a client without `deps`. */
   serverTime(): ServerTime;
   readonly quotaLag: QuotaLag;
@@ -198,8 +198,8 @@ export function leaseApi(
     lowestLatencyMs: () => requests.lowestLatencyMs?.(),
     lastLatencyMs: () => requests.lastLatencyMs?.(),
     isOverloaded: () => requests.isOverloaded?.() ?? false,
-    expectEvents: (canWait) => requests.expectEvents?.(canWait),
-    waitOutBackoff: (waiter, signal) => requests.waitOutBackoff?.(waiter, signal),
+    expectEvents: (urgency) => requests.expectEvents?.(urgency),
+    waitOutBackoff: (urgency, signal) => requests.waitOutBackoff?.(urgency, signal),
     serverTime: () => serverClock?.now() ?? { earliest: -Infinity, latest: Infinity },
     ...withQuotaAwareCreate({ create, get, remove }),
     getCached: (name, limits) =>

@@ -7,7 +7,7 @@ import { FallbackPoller } from './fallback-poller.ts';
 import type { WatchListener } from './lease-watch-connection.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import { POLL_MS, WaitPoller, type AwaitedLease } from './wait-poller.ts';
-import type { CanWait } from '../transport/requests.ts';
+import { UNLIMITED, type Urgency } from '../transport/urgency.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
@@ -170,21 +170,21 @@ export class LeaseView {
    *
    * @param intervalMs - lengthens the poll interval, where many processes wait for one large Lease
    */
-  expectChange(intervalMs = (): number => POLL_MS, canWait?: CanWait): () => void {
-    return this.#waitPoller.add(this.#awaited(intervalMs, canWait));
+  expectChange(intervalMs = (): number => POLL_MS, urgency?: Urgency): () => void {
+    return this.#waitPoller.add(this.#awaited(intervalMs, urgency));
   }
 
   /** Like {@link expectChange}, for the waiter of a lock. If it missed its grant, it would block all other waiters. */
-  expectGrant(intervalMs: () => number, canWait?: CanWait): () => void {
-    return this.#waitPoller.addUrgent(this.#awaited(intervalMs, canWait));
+  expectGrant(intervalMs: () => number, urgency?: Urgency): () => void {
+    return this.#waitPoller.addUrgent(this.#awaited(intervalMs, urgency));
   }
 
   /** Watches the Lease and expects a change, until each caller has called its returned function. */
-  retain(canWait?: CanWait): () => void {
+  retain(urgency?: Urgency): () => void {
     this.#retainCount += 1;
     // The callers share the polls, and each states its own urgency.
-    if (this.#retainCount === 1) this.#stopPolling = this.expectChange(undefined, () => true);
-    const stopExpecting = this.#api.expectEvents(canWait);
+    if (this.#retainCount === 1) this.#stopPolling = this.expectChange(undefined, UNLIMITED);
+    const stopExpecting = this.#api.expectEvents(urgency);
     this.startWatch();
     return () => {
       stopExpecting?.();
@@ -241,8 +241,8 @@ export class LeaseView {
     return WaitPoller.of(this.#api, this.#deps.clock);
   }
 
-  #awaited(intervalMs: () => number, canWait: CanWait | undefined): AwaitedLease {
-    return { read: (lane) => void this.read({ lane, canWait }), intervalMs, canWait };
+  #awaited(intervalMs: () => number, urgency: Urgency | undefined): AwaitedLease {
+    return { read: (lane) => void this.read({ lane, urgency }), intervalMs, urgency };
   }
 
   #listenerOf(status: WatchStatus): WatchListener {

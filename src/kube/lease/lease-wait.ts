@@ -1,7 +1,7 @@
 import { linked } from '../../util/abort.ts';
 import type { Clock } from '../../util/clock.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import type { CanWait } from '../transport/requests.ts';
+import type { Urgency } from '../transport/urgency.ts';
 import type { LeaseView } from './lease-view.ts';
 import type { RetryPolicy } from './retry-policy.ts';
 
@@ -10,7 +10,7 @@ interface WaitOptions {
   readonly signals: readonly (AbortSignal | undefined)[];
   /** Reports watch errors. Without it, the wait relies on polls for as long as the watch is rejected. */
   readonly retryPolicy?: RetryPolicy;
-  readonly canWait?: CanWait;
+  readonly urgency?: Urgency;
 }
 
 /** One caller's wait for changes of a Lease. The view watches and polls the Lease until `stop()` is called. */
@@ -22,14 +22,14 @@ export class LeaseWait {
   readonly #retryPolicy: RetryPolicy | undefined;
   readonly #cleanups: (() => void)[];
 
-  constructor(view: LeaseView, clock: Clock, { signals, retryPolicy, canWait }: WaitOptions) {
+  constructor(view: LeaseView, clock: Clock, { signals, retryPolicy, urgency }: WaitOptions) {
     const { signal, unlink } = linked(signals);
     this.signal = signal;
     this.#view = view;
     this.#clock = clock;
     this.#retryPolicy = retryPolicy;
     signal.addEventListener('abort', this.wakeup.wake);
-    this.#cleanups = [unlink, view.subscribe(this.wakeup.wake), view.retain(canWait)];
+    this.#cleanups = [unlink, view.subscribe(this.wakeup.wake), view.retain(urgency)];
   }
 
   /**

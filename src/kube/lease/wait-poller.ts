@@ -1,6 +1,6 @@
 import { inBackground, type Clock } from '../../util/clock.ts';
 import type { Lane } from '../transport/sockets.ts';
-import type { CanWait } from '../transport/requests.ts';
+import type { Urgency } from '../transport/urgency.ts';
 import type { LeaseApi } from './lease-api.ts';
 
 /** The shortest and the default interval between the reads of one awaited Lease. */
@@ -15,7 +15,7 @@ const SENTINEL_LANE = 'urgent';
 export interface AwaitedLease {
   readonly read: (lane: Lane) => void;
   readonly intervalMs: () => number;
-  readonly canWait: CanWait | undefined;
+  readonly urgency: Urgency | undefined;
 }
 
 /**
@@ -43,7 +43,7 @@ export class WaitPoller {
 
   /** Polls the Lease in turn with the others, and probes for the end of an outage, until the returned function is called. */
   add(lease: AwaitedLease): () => void {
-    const stopExpecting = this.#api.expectEvents(lease.canWait);
+    const stopExpecting = this.#api.expectEvents(lease.urgency);
     this.#polledAt.set(lease, this.#clock.now());
     if (this.#polledAt.size === 1) inBackground(this.#clock, () => this.#schedule(POLL_MS));
     return () => {

@@ -1,7 +1,7 @@
 import { pause } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
-import type { BackoffWaiter, CanWait } from './requests.ts';
 import type { ServerHealth } from './server-health.ts';
+import { Urgency } from './urgency.ts';
 
 /**
  * The latency below which a client returns, and its longest pause between two probes. Most signals only announce a
@@ -19,7 +19,7 @@ const PAUSE_FACTOR = 6;
 const STEP_MS = 500;
 
 /** Sends a probe of its own, because one that has waited through a stall would overstate the backlog. */
-type Probe = (canWait: CanWait, signal: AbortSignal) => Promise<unknown>;
+type Probe = (urgency: Urgency, signal: AbortSignal) => Promise<unknown>;
 
 /**
  * Spreads the return of a fleet to a congested API server. If all clients replaced their sessions at once, the new ones
@@ -29,7 +29,7 @@ export class Cooldown {
   readonly #deps: Pick<Deps, 'clock' | 'random'>;
   readonly #health: ServerHealth;
   readonly #probe: Probe;
-  #running: { readonly ended: Promise<void>; readonly waiters: BackoffWaiter[] } | undefined;
+  #running: { readonly ended: Promise<void>; readonly waiters: Urgency[] } | undefined;
 
   constructor(deps: Pick<Deps, 'clock' | 'random'>, health: ServerHealth, probe: Probe) {
     this.#deps = deps;
@@ -38,44 +38,45 @@ export class Cooldown {
   }
 
   /** Concurrent calls share their probes. All end as soon as one may return, or when the `signal` of the first aborts. */
-  async wait(waiter: BackoffWaiter, signal: AbortSignal): Promise<void> {
+  async wait(waiter: Urgency, signal: AbortSignal): Promise<void> {
     this.#running?.waiters.push(waiter);
-    if (!this.#holdsBack(waiter) || this.#health.backlogMs < limitsOf(waiter.canWait).latencyMs)
-      return;
+    if (!this.#holdsBack(waiter) || this.#health.backlogMs < limitsOf(waiter).latencyMs) return;
     const waiters = [waiter];
     this.#running ??= {
       waiters,
-      ended: this.#run(waiters, signal).finally(() => (this.#running = undefined)),
+      ended: this.#run(
+        Urgency.combine(() => waiters),
+        signal,
+      ).finally(() => (this.#running = undefined)),
     };
     await this.#running.ended;
   }
 
-  #holdsBack({ dueAt }: BackoffWaiter): boolean {
-    const timeLeftMs = (dueAt?.() ?? Infinity) - this.#deps.clock.now();
+  #holdsBack({ earliestDueAt }: Urgency): boolean {
+    const timeLeftMs = earliestDueAt - this.#deps.clock.now();
     return this.#health.state === 'congested' && timeLeftMs > RESERVE_MS;
   }
 
-  async #run(waiters: readonly BackoffWaiter[], signal: AbortSignal): Promise<void> {
+  async #run(urgency: Urgency, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
     const since = clock.now();
-    const canWait = (): boolean => waiters.every((waiter) => waiter.canWait());
-    const isNeeded = (): boolean => !signal.aborted && waiters.every((one) => this.#holdsBack(one));
+    const isNeeded = (): boolean => !signal.aborted && this.#holdsBack(urgency);
     while (isNeeded()) {
       const toleranceMs = TOLERANCE_GROWTH * (clock.now() - since);
       const probed = new AbortController();
-      void this.#probe(canWait, signal).then(() => probed.abort());
+      void this.#probe(urgency, signal).then(() => probed.abort());
       while (isNeeded() && !probed.signal.aborted) await pause(clock, STEP_MS, probed.signal);
       const { backlogMs } = this.#health;
-      if (backlogMs < limitsOf(canWait).latencyMs + toleranceMs) return;
+      if (backlogMs < limitsOf(urgency).latencyMs + toleranceMs) return;
       const endedAt = clock.now();
       const share = random();
       const pauseMs = (): number =>
-        share * Math.min(PAUSE_FACTOR * backlogMs, limitsOf(canWait).pauseMs);
+        share * Math.min(PAUSE_FACTOR * backlogMs, limitsOf(urgency).pauseMs);
       while (isNeeded() && clock.now() < endedAt + pauseMs()) await pause(clock, STEP_MS, signal);
     }
   }
 }
 
-function limitsOf(canWait: CanWait): typeof LIMITED_WAIT {
-  return canWait() ? UNLIMITED_WAIT : LIMITED_WAIT;
+function limitsOf({ canWait }: Urgency): typeof LIMITED_WAIT {
+  return canWait ? UNLIMITED_WAIT : LIMITED_WAIT;
 }

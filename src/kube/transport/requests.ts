@@ -3,16 +3,7 @@ import type { Outcome, Unknown } from '../outcome.ts';
 import type { HedgeOptions } from './hedging.ts';
 import type { Priority } from './request-queue.ts';
 import type { Lane } from './sockets.ts';
-
-/** Whether nobody who depends on a request or wait has a timeout or a signal. That can change as callers come and go. */
-export type CanWait = () => boolean;
-
-/** A caller that waits for the replacement or cleanup of a lost session. */
-export interface BackoffWaiter {
-  readonly canWait: CanWait;
-  /** The earliest deadline on the monotonic clock; none by default. */
-  readonly dueAt?: () => number;
-}
+import type { Urgency } from './urgency.ts';
 
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -39,8 +30,12 @@ export interface KubeRequest {
   readonly lane?: Lane;
   /** The default is `release` for a DELETE, and otherwise `normal`. */
   readonly priority?: Priority;
-  /** When the caller of a request with `waitsWhile` gives up, on the monotonic clock. It only orders the queue. */
-  readonly dueAt?: number | undefined;
+  /**
+   * Orders the queue for a request with `waitsWhile` or the priority `start`. While all pending requests can wait, the
+   * client opens fewer connections to a silent server. With `needsNewConnection`, the request may end unsent as
+   * `BACKED_OFF`.
+   */
+  readonly urgency?: Urgency | undefined;
   /**
    * If set, the wait for a connection has no limit besides `queueSignal`, and does not count towards `deadline`. The
    * request is dropped if this returns false when it has its turn.
@@ -50,11 +45,6 @@ export interface KubeRequest {
   readonly hedging?: HedgeOptions;
   /** Set it if an earlier request for the same purpose has no response yet: the idle connections may be dead too. */
   readonly needsNewConnection?: boolean;
-  /**
-   * For a request that is repeated until it succeeds. While all pending requests can wait, the client opens fewer
-   * connections to a silent server. With `needsNewConnection`, it lets the request end unsent as `BACKED_OFF`.
-   */
-  readonly canWait?: CanWait | undefined;
   /** Until this signal aborts, the caller retries after a timeout. So a server with a backlog may exceed `deadline`. */
   readonly retriedUntil?: AbortSignal | undefined;
   /**
@@ -88,7 +78,7 @@ export interface Requests {
    * Declares that a call waits for a watch event, until the returned function is called. An outage may leave that watch
    * dead, so the client then probes for the end of the outage.
    */
-  expectEvents?(canWait?: CanWait): () => void;
+  expectEvents?(urgency?: Urgency): () => void;
   /** The latency of the latest response while the client backs off, and otherwise 0. */
   backlogMs?(): number;
   /** The lowest latency so far; undefined before the first response. */
@@ -96,10 +86,10 @@ export interface Requests {
   /** The latency of the latest response; undefined before the first one. */
   lastLatencyMs?(): number | undefined;
   /**
-   * Waits while the API server is congested, and also while it is silent if `canWait` holds. This is for the requests
+   * Waits while the API server is congested, and also while it is silent if the callers can wait. This is for the requests
    * that replace a lost session, which the circuit does not hold back. Returns undefined if there is no backoff.
    */
-  waitOutBackoff?(waiter: BackoffWaiter, signal: AbortSignal): Promise<void> | undefined;
+  waitOutBackoff?(urgency: Urgency, signal: AbortSignal): Promise<void> | undefined;
   /** Whether calls are waiting for a connection. */
   isOverloaded?(): boolean;
   /** Closes the connections that later requests and watches would reuse. */

@@ -17,7 +17,7 @@ import { ExponentialBackoff } from '../../util/backoff.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { HEDGED } from '../../kube/transport/hedging.ts';
-import type { CanWait } from '../../kube/transport/requests.ts';
+import type { Urgency } from '../../kube/transport/urgency.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
@@ -54,7 +54,7 @@ export class Campaign {
   readonly #observation: LeaderObservation;
   readonly #value: string | undefined;
   readonly #signal: AbortSignal;
-  readonly #canWait: CanWait;
+  readonly #urgency: Urgency;
   readonly #view: LeaseView;
   readonly #retryPolicy: RetryPolicy;
   readonly #wait: LeaseWait;
@@ -72,18 +72,18 @@ export class Campaign {
     candidate: LocalCandidate,
     observation: LeaderObservation,
     value: string | undefined,
-    { signal, canWait }: { readonly signal: AbortSignal; readonly canWait: CanWait },
+    { signal, urgency }: { readonly signal: AbortSignal; readonly urgency: Urgency },
   ) {
     const { api, deps, name } = candidate.context;
     this.#candidate = candidate;
     this.#observation = observation;
     this.#value = value;
     this.#signal = signal;
-    this.#canWait = canWait;
+    this.#urgency = urgency;
     this.#view = new LeaseView(api, name.lease, deps);
     const most = candidate.settings.retryPeriod;
     this.#retryPolicy = new RetryPolicy(candidate.context, name.lease, { most });
-    this.#wait = new LeaseWait(this.#view, deps.clock, { signals: [signal], canWait });
+    this.#wait = new LeaseWait(this.#view, deps.clock, { signals: [signal], urgency });
     this.#firstReadAt = this.#now + FIRST_STATE_MS;
     const maxMs = Math.max(FIRST_STATE_MS, candidate.settings.renewDeadline / 2);
     this.#firstReadTimeouts = new ExponentialBackoff({ initialMs: FIRST_STATE_MS, maxMs });
@@ -357,7 +357,7 @@ export class Campaign {
       lane: 'urgent',
       queueSignal: this.#signal,
       retriedUntil: this.#signal,
-      canWait: this.#canWait,
+      urgency: this.#urgency,
       deadline: Math.min(deadline, MAX_TIMEOUT_MS),
     } as const;
   }

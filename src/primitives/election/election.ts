@@ -20,6 +20,7 @@ import {
 import { LocalCandidate, type ElectionContext } from './local-candidate.ts';
 import { Term, type Leadership } from './term.ts';
 import { retryRejections } from '../../kube/lease/retry-rejections.ts';
+import { Urgency } from '../../kube/transport/urgency.ts';
 import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
 interface ClientContext extends ElectionContext {
@@ -313,7 +314,8 @@ export class Election {
   /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or a rejection by the API server */
   async #campaign(options: StandOptions, signal: AbortSignal): Promise<Term> {
     const candidate = this.#candidate;
-    const limits = { signal, canWait: () => !options.signal && !signal.aborted };
+    const urgency = Urgency.unlimitedWhile(() => !options.signal && !signal.aborted);
+    const limits = { signal, urgency };
     const campaign = new Campaign(candidate, this.#observation, options.value, limits).run();
     const won = await unlessAborted(campaign, signal);
     if (won) return this.#startTerm(won);

@@ -11,7 +11,7 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { acquire } from '../lock/acquire.ts';
 import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
-import { removeStaleEntry, mayRemain } from '../lock/release.ts';
+import { removeStaleEntry, mayRemain } from '../lock/stale-entries.ts';
 import {
   changeBetween,
   membersOf,

@@ -7,6 +7,7 @@ import type { LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
+import type { CallLimits } from '../../kube/transport/urgency.ts';
 import type { Held, Hold } from './held.ts';
 import type { Message } from '../../util/message.ts';
 
@@ -28,17 +29,11 @@ class CallContext {
 }
 
 /** A call in this process that wants a lock. */
-export interface Caller extends CallOrigin {
+export interface Caller extends CallOrigin, CallLimits {
   /** The caller's metadata, encoded as in the record; see `protocol/metadata`. */
   readonly data: string | undefined;
   /** The number of semaphore permits that the caller wants. */
   readonly weight?: number | undefined;
-  /** Whether the same `lockAll()` call already holds a lock. Under overload, it then goes before new calls. */
-  readonly isFollowUp: boolean;
-  /** When the call times out, on the monotonic clock. In a burst, releases wait for a call that is due soon. */
-  readonly dueAt: number | undefined;
-  /** Whether the call has neither a timeout nor a signal. */
-  readonly isUnlimited: boolean;
   readonly context: CallContext;
   /**
    * Emits events in the caller's async context, so that tracing attaches the span for the wait to the caller's trace.
@@ -55,7 +50,7 @@ export function currentCaller(
     isFollowUp = false,
     dueAt,
     isUnlimited = false,
-  }: Partial<Pick<Caller, 'weight' | 'isFollowUp' | 'dueAt' | 'isUnlimited'>> = {},
+  }: CallLimits & Pick<Caller, 'weight'> = {},
 ): Caller {
   const context = new CallContext();
   return {

@@ -1,3 +1,4 @@
+import { ABORTABLE } from '../../kube/transport/urgency.ts';
 import { abortedError, Acquisition, createInTurn, type FirstCaller } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Rejoined } from './join/rejoin.ts';
@@ -21,11 +22,7 @@ export async function acquire(
   target: LockTarget,
   signal: AbortSignal,
   data: string | undefined,
-  {
-    onAttempt,
-    caller = { run: (task) => task(), dueAt: () => target.dueAt },
-    rejoined,
-  }: AcquireOptions,
+  { onAttempt, caller = { run: (task) => task() }, rejoined }: AcquireOptions,
 ): Promise<Grant> {
   if (rejoined) {
     const { attempt } = rejoined;
@@ -34,9 +31,9 @@ export async function acquire(
     if (isUsable(grant)) return grant;
     await endLostAttempt(target, attempt);
   }
-  const { canWait, earliestDueAt: dueAt = (): number => caller.dueAt() ?? Infinity } = caller;
+  const { urgency = ABORTABLE } = target;
   for (;;) {
-    const session = await target.context.sessions.current(signal, { canWait, dueAt });
+    const session = await target.context.sessions.current(signal, { urgency });
     if (!session || signal.aborted) throw abortedError();
     const attempt = session.newAttempt(target.name.lease, data);
     onAttempt(attempt);

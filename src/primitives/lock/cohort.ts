@@ -5,6 +5,7 @@ import { closed, type LeaseholdError } from '../../util/errors.ts';
 import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { OVERLOADED } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
+import { DUE_AT_ONCE, Urgency, type CallLimits } from '../../kube/transport/urgency.ts';
 import { acquire } from './acquire.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { watchDeadlocks } from './deadlock-watch.ts';
@@ -12,11 +13,12 @@ import { describeUnheld, heldBy } from './held-by.ts';
 import { describeLocalHold } from '../hold/process-hold.ts';
 import type { Held, Hold } from '../hold/held.ts';
 import { HolderEntry } from './holder-entry.ts';
+import { LingeringWatch } from './lingering-watch.ts';
 import { LongWaitTimer } from '../hold/long-wait-timer.ts';
 import { PendingTries, type LocalUse } from './pending-tries.ts';
 import { Rejoin, type Rejoined } from './join/rejoin.ts';
-import { removeStaleEntry, mayRemain } from './release.ts';
 import { SHARING, type Sharing } from './sharing.ts';
+import { StaleEntryCleaner } from './stale-entries.ts';
 import { tryOnce } from './try-once.ts';
 import {
   currentCaller,
@@ -25,18 +27,12 @@ import {
   type KeptHolds,
   type CancelWait,
 } from '../hold/backend.ts';
-import { checkBlockers } from './wait-monitor.ts';
 import type { Message } from '../../util/message.ts';
 
 // A closure in their place would keep the caller and its async context in memory.
 const always = (): boolean => true;
 const never = (): boolean => false;
 
-/**
- * How long the watch on a lock's Lease stays open after this process last used the lock. With an open watch, the next
- * caller knows without a request whether the lock is held.
- */
-const WATCH_LINGERS_MS = 5_000;
 /** After a rejoin has failed, typically by a conflict with other joins, the process joins separately for this long. */
 const REJOIN_BACKOFF_MS = 10_000;
 
@@ -48,8 +44,6 @@ interface Waiter extends Caller {
 /** The running acquisition, on behalf of the first caller in the local queue. */
 interface PendingAcquisition {
   readonly weight: number | undefined;
-  readonly isFollowUp: boolean;
-  readonly dueAt: number | undefined;
   readonly cancellation: AbortController;
   attempt?: Attempt;
   /**
@@ -80,7 +74,6 @@ export class Cohort implements Granter {
   readonly grantedBy = 'the API server';
   readonly target: LockTarget;
   readonly #sharing: Sharing;
-  readonly #onIdle: () => void;
   readonly #waiters = new Deque<Waiter>();
   #acquiring: PendingAcquisition | undefined;
   /** This process's holder entries for the lock, including entries that are being released. */
@@ -95,21 +88,27 @@ export class Cohort implements Granter {
   #longWait: LongWaitTimer | undefined;
   /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
-  /** How many of those operations remove a stale entry. They wait for two TTLs, and do not need the watch. */
-  #cleanups = 0;
-  /** Whether the last acquisition ended without the lock. */
-  #hasGivenUp = false;
+  readonly #watch: LingeringWatch;
+  readonly #staleEntries: StaleEntryCleaner;
   #rejoinFailedAt = Number.NEGATIVE_INFINITY;
-  #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
   /** Set when `close()` has finished. No request may be sent after that. */
   #isClosed = false;
 
   constructor(target: LockTarget, onIdle: () => void) {
-    this.target = target;
+    this.target = { ...target, urgency: new Urgency(() => this.#waitingCalls()) };
     this.#sharing = SHARING[target.spec.mode];
-    this.#onIdle = onIdle;
     this.#tries = new PendingTries(target, () => this.#use, this.#closing.signal);
+    this.#staleEntries = new StaleEntryCleaner(target, this.#closing.signal, () =>
+      this.#dispatch(),
+    );
+    this.#watch = new LingeringWatch(target, {
+      isInUse: () =>
+        this.#waiters.first !== undefined || this.#entries.size + this.#pending.size > 0,
+      onWatchStopped: () => {
+        if (this.#staleEntries.isIdle) onIdle();
+      },
+    });
   }
 
   errorSince(moment: number): LeaseholdError | undefined {
@@ -170,7 +169,8 @@ export class Cohort implements Granter {
     const { signal: stop, unlink } = linked([tryCancellation.signal, signal]);
     let attempt: Attempt | undefined;
     try {
-      const target = this.#targetFor(caller);
+      const urgency = Urgency.of({ isFollowUp: caller.isFollowUp });
+      const target = { ...this.#targetFor(caller), urgency };
       const trying = tryOnce(target, stop, caller.data, (own) => {
         own.isReliedOn = never;
         attempt = own;
@@ -185,7 +185,7 @@ export class Cohort implements Granter {
       unlink();
       this.#tryCancellation = undefined;
       this.#dispatch();
-      this.#scheduleCleanup(attempt);
+      this.#staleEntries.schedule(attempt);
     }
   }
 
@@ -238,16 +238,17 @@ export class Cohort implements Granter {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#cancelLinger();
+    this.#watch.cancel();
     this.#longWait?.reset();
     for (const waiter of this.#waiters.drain()) waiter.reject(closed());
     this.#acquiring?.cancellation.abort();
     // A listener of the event `acquired` may have called `close()`. Yield once, so that the grant completes first.
     await Promise.resolve();
     // Loop, because an operation in flight may still acquire the lock, which must then be released too.
-    while (this.#entries.size + this.#pending.size > 0) {
+    while (this.#entries.size + this.#pending.size > 0 || !this.#staleEntries.isIdle) {
       const holds = [...this.#entries].flatMap((entry) => [...entry.holds.keys()]);
-      await Promise.all([...holds.map((hold) => hold.close(closed())), ...this.#pending]);
+      const releases = holds.map((hold) => hold.close(closed()));
+      await Promise.all([...releases, ...this.#pending, this.#staleEntries.drain()]);
     }
     this.#isClosed = true;
     this.target.view.stopWatch();
@@ -277,6 +278,11 @@ export class Cohort implements Granter {
     return this.#acquiring || this.#tryCancellation ? 'acquiring' : 'none';
   }
 
+  *#waitingCalls(): Generator<CallLimits> {
+    yield* this.#waiters;
+    if (this.#tries.hasWaiters) yield DUE_AT_ONCE;
+  }
+
   /** Whether the mode lets another caller share this entry. A downgraded entry is never shared. */
   #mayJoin(entry: HolderEntry, isNew = false): boolean {
     const { mode } = this.target.spec;
@@ -301,7 +307,8 @@ export class Cohort implements Granter {
       if (!first || first.weight !== this.#acquiring.weight)
         this.#acquiring.cancellation.abort(UNWANTED);
     } else if (!first) {
-      this.#linger();
+      if (this.#isClosing || this.#entries.size > 0) this.#watch.cancel();
+      else this.#watch.start();
     } else if (!this.#tryCancellation && !this.#blockingEntry) {
       this.#startAcquisition(first);
     } else {
@@ -324,17 +331,9 @@ export class Cohort implements Granter {
   }
 
   /** @param releasing - resolves when the release that rejoins the queue has ended */
-  #startAcquisition(
-    { weight, isFollowUp, dueAt, data }: Caller,
-    releasing?: Promise<Rejoined | undefined>,
-  ): void {
-    this.#cancelLinger();
-    const acquiring: PendingAcquisition = {
-      weight,
-      isFollowUp,
-      dueAt,
-      cancellation: new AbortController(),
-    };
+  #startAcquisition({ weight, data }: Caller, releasing?: Promise<Rejoined | undefined>): void {
+    this.#watch.cancel();
+    const acquiring: PendingAcquisition = { weight, cancellation: new AbortController() };
     this.#acquiring = acquiring;
     acquiring.over = inBackground(this.#clock, () =>
       this.#track(this.#acquire(acquiring, data, releasing)),
@@ -360,7 +359,7 @@ export class Cohort implements Granter {
       grant = await acquire(target, cancellation.signal, data, {
         rejoined: releasing && (await releasing),
         onAttempt: (attempt) => {
-          this.#scheduleCleanup(acquiring.attempt);
+          this.#staleEntries.schedule(acquiring.attempt);
           acquiring.attempt = attempt;
           attempt.isReliedOn = never;
         },
@@ -369,16 +368,6 @@ export class Cohort implements Granter {
             const { first } = this.#waiters;
             return first ? first.context.run(task) : task();
           },
-          dueAt: () => this.#waiters.first?.dueAt,
-          earliestDueAt: () =>
-            this.#tries.hasWaiters
-              ? -Infinity
-              : [...this.#waiters].reduce(
-                  (min, { dueAt }) => Math.min(min, dueAt ?? Infinity),
-                  Infinity,
-                ),
-          canWait: () =>
-            !this.#tries.hasWaiters && [...this.#waiters].every(({ isUnlimited }) => isUnlimited),
         },
       });
     } catch (error) {
@@ -389,8 +378,8 @@ export class Cohort implements Granter {
       }
     }
     this.#acquiring = undefined;
-    this.#hasGivenUp = !grant;
-    if (!grant) this.#scheduleCleanup(acquiring.attempt);
+    this.#watch.onAcquisitionEnded(grant !== undefined);
+    if (!grant) this.#staleEntries.schedule(acquiring.attempt);
     if (grant) {
       const entry = this.#addEntry(target, grant);
       // Give the entry to the first waiting caller only if that caller wants the granted number of permits. The caller
@@ -403,13 +392,8 @@ export class Cohort implements Granter {
     this.#dispatch();
   }
 
-  #targetFor({
-    weight,
-    isFollowUp,
-    dueAt,
-  }: Pick<Caller, 'weight' | 'isFollowUp' | 'dueAt'>): LockTarget {
-    const isPlain = !isFollowUp && dueAt === undefined;
-    const target = isPlain ? this.target : { ...this.target, isFollowUp, dueAt };
+  #targetFor({ weight }: Pick<Caller, 'weight'>): LockTarget {
+    const { target } = this;
     return weight === undefined ? target : { ...target, spec: { ...target.spec, weight } };
   }
 
@@ -450,7 +434,7 @@ export class Cohort implements Granter {
       return await this.#track(entry.release(rejoin));
     } finally {
       this.#entries.delete(entry);
-      this.#scheduleCleanup(entry.attempt);
+      this.#staleEntries.schedule(entry.attempt);
     }
   }
 
@@ -459,51 +443,12 @@ export class Cohort implements Granter {
     this.#entries.delete(entry);
     entry.lost(reason);
     this.#dispatch();
-    this.#scheduleCleanup(entry.attempt);
-  }
-
-  /**
-   * If an attempt's session was lost, its entry may remain in the lock's Lease. Schedules the removal of that entry.
-   */
-  #scheduleCleanup(attempt: Attempt | undefined): void {
-    if (!mayRemain(attempt)) return;
-    const { signal } = this.#closing;
-    void inBackground(this.#clock, async () => {
-      this.#cleanups += 1;
-      await this.#track(removeStaleEntry(this.target, attempt, signal));
-      this.#cleanups -= 1;
-      this.#dispatch();
-    });
+    this.#staleEntries.schedule(entry.attempt);
   }
 
   #track<T>(task: Promise<T>): Promise<T> {
     const over = task.catch(() => undefined).finally(() => this.#pending.delete(over));
     this.#pending.add(over);
     return task;
-  }
-
-  /**
-   * Whether the next caller could use the cached Lease or its watch. If not, lingering would cost a process with a lock
-   * per request a timer, and perhaps a watch, for each call that has ended.
-   */
-  #isViewUseful(): boolean {
-    const { context, view } = this.target;
-    if (view.state()?.lease) return true;
-    if (!view.watching) return false;
-    return view.known ? !this.#hasGivenUp : !context.api.outage();
-  }
-
-  #linger(): void {
-    this.#cancelLinger();
-    if (this.#isClosing || this.#entries.size > 0) return;
-    const isUseless = !this.#isViewUseful();
-    if (isUseless) this.target.view.stopWatch();
-    this.#cancelLinger = this.#clock.schedule(isUseless ? 0 : WATCH_LINGERS_MS, () => {
-      if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > this.#cleanups)
-        return;
-      if (this.#hasGivenUp) checkBlockers(this.target);
-      this.target.view.stopWatch();
-      if (this.#cleanups === 0) this.#onIdle();
-    });
   }
 }

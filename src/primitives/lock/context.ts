@@ -8,6 +8,7 @@ import type { Sessions } from '../../session/sessions.ts';
 import type { DeathDetector } from '../../session/liveness/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
+import type { Urgency } from '../../kube/transport/urgency.ts';
 import type { LabelPolicy } from './label-policy.ts';
 import type { LeaveSpreader } from './leave-spreader.ts';
 import type { PostponedReleases } from './postponed-releases.ts';
@@ -63,10 +64,8 @@ export interface LockTarget {
   readonly view: LeaseView;
   /** Set for a semaphore, in which a process can have many entries. */
   readonly releases?: ReleaseBatch | undefined;
-  /** See `Caller.isFollowUp`. */
-  readonly isFollowUp?: boolean;
-  /** See `Caller.dueAt`. */
-  readonly dueAt?: number | undefined;
+  /** Of the callers that wait for the lock. By default, they have a signal and no deadline. */
+  readonly urgency?: Urgency;
 }
 
 /** The result of a successful attempt to acquire a lock: the lock's Lease lists the attempt as a holder. */

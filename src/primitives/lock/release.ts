@@ -1,5 +1,3 @@
-import { linked } from '../../util/abort.ts';
-import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Failure, Outcome } from '../../kube/outcome.ts';
 import { isGuardDenial } from '../../kube/principal.ts';
@@ -7,7 +5,7 @@ import { isTemporary } from '../../kube/status-error.ts';
 import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import type { RequestLimits } from '../../kube/lease/lease-api.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import { LeaseView } from '../../kube/lease/lease-view.ts';
+import { UNLIMITED } from '../../kube/transport/urgency.ts';
 import { markRemoval } from '../../protocol/arrival-marks.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { planRelease, type ReleasePlan } from '../../protocol/release-plan.ts';
@@ -48,11 +46,11 @@ export async function release(
   const backoff = new ReleaseBackoff(target, stop ? session.ttl * 1_000 : BACKOFF.maxMs);
   attempt.leave();
   const { clock } = context.deps;
-  const canWait = (): boolean => stop !== undefined;
+  const urgency = stop && UNLIMITED;
   const leave = (
     limit: { readonly signal: AbortSignal } | { readonly timeoutMs: number },
   ): Promise<'gone' | 'absent' | undefined> =>
-    change<'gone' | 'absent' | undefined>({ view, clock, backoff, canWait, ...limit }, (lease) => {
+    change<'gone' | 'absent' | undefined>({ view, clock, backoff, urgency, ...limit }, (lease) => {
       if (!stop && !session.valid && !session.isDeleted) return { result: undefined };
       // If the Lease is missing or is no longer a lock, the entry is gone too.
       const record = recordIn(lease);
@@ -79,38 +77,6 @@ export async function release(
     if (isLeaseholdError(error)) return false;
     throw error;
   }
-}
-
-/** Whether the attempt has ended but its entry may still be in the lock's Lease. */
-export function mayRemain(attempt: Attempt | undefined): attempt is Attempt {
-  return attempt?.state === 'leaving' || attempt?.state === 'void';
-}
-
-/**
- * Removes the entry of a lost session after two TTLs plus the lock-delay, unless a waiter has already done so.
- * Otherwise the next process that wants the lock would wait a full TTL.
- */
-export async function removeStaleEntry(
-  target: LockTarget,
-  attempt: Attempt,
-  stop: AbortSignal,
-): Promise<void> {
-  const { context, spec, name } = target;
-  const delay = 2 * attempt.session.ttl + Math.max(spec.lockDelay ?? 0, attempt.extendedLockDelay);
-  // A session lists a limited number of abandoned attempts. Ending their waits with it bounds the timers too.
-  const { signal, unlink } = linked([
-    stop,
-    attempt.state === 'void' ? attempt.session.retired : undefined,
-  ]);
-  await pause(context.deps.clock, delay * 1_000, signal);
-  unlink();
-  if (!mayRemain(attempt) || stop.aborted) return;
-  // The live session lists this attempt as abandoned. Other processes therefore already treat the entry as dead, so it
-  // need not be removed.
-  if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
-  // Use a new `LeaseView`, because the cached Lease may be older than the entry.
-  const view = new LeaseView(context.api, name.lease, context.deps);
-  await release({ ...target, view }, attempt, { stop });
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Pins each rule of the backoff. Only `npm run bench -- crowd` on a real API server shows whether a rule pays off. */
 import { describe, expect, it } from 'vitest';
+import { Urgency } from '../../../src/kube/transport/urgency.ts';
 import type { HoldSpec, LockTarget } from '../../../src/primitives/lock/context.ts';
 import { JoinBackoff } from '../../../src/primitives/lock/join/join-backoff.ts';
 import { ROLE_LABEL } from '../../../src/protocol/lease.ts';
@@ -38,8 +39,13 @@ class Newcomer {
       deps: { clock: { now: () => this.now }, random: () => random },
       deaths: { isDead: () => false },
     };
-    const target = { context, spec: { mode }, view: {} } as unknown as LockTarget;
-    this.backoff = new JoinBackoff(target, () => dueAt);
+    const target = {
+      context,
+      spec: { mode },
+      view: {},
+      urgency: Urgency.of({ dueAt }),
+    } as unknown as LockTarget;
+    this.backoff = new JoinBackoff(target);
     this.see({});
   }
 

@@ -117,7 +117,7 @@ export const fencing: Rules = {
       return await this.#track(entry.release(rejoin));
     } finally {
       this.#entries.delete(entry);
-      this.#scheduleCleanup(entry.attempt);
+      this.#staleEntries.schedule(entry.attempt);
     }`,
         replace: `
           let confirmed = await this.#track(entry.release());

@@ -2,7 +2,7 @@ import type { Invariant } from '../../invariants/violation.ts';
 import type { Evidence, Rules } from '../mutant.ts';
 
 const BREAKER = 'src/kube/transport/circuit-breaker.ts';
-const COHORT = 'src/primitives/lock/cohort.ts';
+const LINGERING_WATCH = 'src/primitives/lock/lingering-watch.ts';
 
 function breaks(invariant: Invariant, scenario: string, firstSeed = 1): Evidence {
   return { scenario, seeds: [firstSeed, firstSeed + 40], breaks: [invariant] };
@@ -68,7 +68,7 @@ export const progress: Rules = {
   'released-locks-linger': {
     rule: 'Calls that have ended do not count',
     without: 'A process with a lock per request has a timer for each call of the last 5 s.',
-    file: COHORT,
+    file: LINGERING_WATCH,
     find: 'if (!view.watching) return false;',
     replace: 'if (!view.watching) return view.known;',
     shownBy: breaks('budget', 'outages', 33),
@@ -76,7 +76,7 @@ export const progress: Rules = {
   'failed-calls-keep-watches': {
     rule: 'Calls that have ended do not count',
     without: 'While writes fail, a process has a watch for each call of the last 5 s.',
-    file: COHORT,
+    file: LINGERING_WATCH,
     find: 'view.known ? !this.#hasGivenUp',
     replace: 'view.known ? true',
     shownBy: { test: 'test/standalone/callbacks/ended-calls.test.ts' },
