@@ -41,7 +41,7 @@ describe('the docs', () => {
       ...readPage(`src/${file}.ts`).matchAll(/'(?!CronJob')((?:[A-Z][a-z]+){2,})'/g),
     ]);
     const documented = [
-      ...rows('docs/operations/recovery.md', 'reason').map(([, cell]) => cell),
+      ...rows('docs/reference/telemetry.md', 'reason').map(([, cell]) => cell),
       ...rows('docs/operations/troubleshooting.md', 'problem').map(([, , cell]) => cell),
     ].flatMap((cell) => cell?.match(/(?<=`)[A-Z]\w+(?=`)/g) ?? []);
     expect(new Set(documented)).toEqual(
