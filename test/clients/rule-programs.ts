@@ -5,7 +5,7 @@ import type { EntryPoint, Kind } from '../standalone/contract/rules.ts';
 
 /** What the program does under its hold: see README.md. */
 export type Work =
-  'abort' | 'linger' | 'ignore' | 'overrun' | 'return' | 'fail' | 'nest' | 'hurry' | 'unitless';
+  'abort' | 'linger' | 'ignore' | 'overrun' | 'return' | 'fail' | 'nest' | 'time-out' | 'unitless';
 
 export interface Task {
   readonly kind: Kind;
@@ -50,14 +50,14 @@ function command(prefix: (task: Task) => readonly string[]): Launcher {
 function cli(name: 'exec' | 'elect'): Launcher {
   return command(({ kind, work }) => [
     ...[process.execPath, MAIN, name, '--ttl', work === 'unitless' ? '15' : '15s'],
-    ...(work === 'hurry' ? ['--timeout', '3s'] : []),
+    ...(work === 'time-out' ? ['--timeout', '3s'] : []),
     ...(kind === 'permit' ? ['--permits', '1'] : []),
   ]);
 }
 
 const bash = command(({ kind, work }) => [
   ...['bash', '-c', `source '${join(ROOT, 'clients/bash/leasehold.sh')}'; leasehold_run "$@"`, '-'],
-  ...['--wait', work === 'hurry' ? '3s' : '1h'],
+  ...['--wait', work === 'time-out' ? '3s' : '1h'],
   ...(work === 'unitless' ? ['--atMost', '15'] : []),
   ...(kind === 'permit' ? ['--permits', '1'] : []),
 ]);

@@ -193,7 +193,7 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
 
   async 'an outage of the API server is named as such'(scenario) {
     (await scenario.isolate())();
-    const program = scenario.spawn('hurry');
+    const program = scenario.spawn('time-out');
     await program.printedToStderr(/API server|API_UNREACHABLE/);
     expect(program.errors).not.toMatch(/no leasehold sidecar/);
   },

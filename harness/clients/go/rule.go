@@ -21,7 +21,7 @@ func rule(client *leasehold.Client, kind, name, work string) {
 	defer stop()
 	options, atMost := []leasehold.LockOption{leasehold.WithWait(time.Hour)}, time.Hour
 	switch work {
-	case "hurry":
+	case "time-out":
 		options[0] = leasehold.WithWait(3 * time.Second)
 	case "overrun":
 		atMost = 5 * time.Second

@@ -26,7 +26,7 @@ final class Rule {
             case "lock" -> {
                 interruptAtShutdown();
                 DistributedLock lock = overruns ? client.lock(name).withAtMost(AT_MOST) : client.lock(name);
-                lock.run(work.equals("hurry") ? Duration.ofSeconds(3) : FOREVER, this::body);
+                lock.run(work.equals("time-out") ? Duration.ofSeconds(3) : FOREVER, this::body);
             }
             case "term" -> {
                 // A thread that starts first can print "started" before the hook exists.

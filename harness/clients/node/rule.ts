@@ -15,7 +15,7 @@ type Protect = (body: Body) => Promise<unknown>;
 const FOREVER_MS = 3_600_000;
 const [cli = '', entryPoint = '', kind = '', name = '', work = ''] = process.argv.slice(2);
 const options = {
-  ...(work === 'hurry' && { timeout: '3s' as const }),
+  ...(work === 'time-out' && { timeout: '3s' as const }),
   ...(work === 'overrun' && { atMost: '5s' as const }),
 };
 const schedule = { every: '1s', atMost: options.atMost ?? '1h' } as const;
@@ -37,7 +37,7 @@ async function library(): Promise<Protect> {
   const client = await connect({ releaseOnSignals: true });
   if (entryPoint === 'redlock') {
     const adapter = await load<typeof Redlock>('redlock');
-    const redlock = new adapter.Redlock(client, { retryCount: work === 'hurry' ? 10 : -1 });
+    const redlock = new adapter.Redlock(client, { retryCount: work === 'time-out' ? 10 : -1 });
     return (body) => redlock.using([name], 5_000, (signal) => body({ signal }));
   }
   const lock = lockOf(entryPoint === 'server' ? client.server('orders') : client);

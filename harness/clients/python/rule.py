@@ -23,7 +23,7 @@ class Program:
     def __init__(self, kind: str, name: str, work: str) -> None:
         self.kind, self.work = kind, work
         client = leasehold.Client()
-        wait, at_most = (3 if work == "hurry" else FOREVER), (5 if work == "overrun" else None)
+        wait, at_most = (3 if work == "time-out" else FOREVER), (5 if work == "overrun" else None)
         self.lock = client.lock(name, wait=wait, at_most=at_most)
         if kind == "permit":
             self.lock = client.semaphore(name, 1)
