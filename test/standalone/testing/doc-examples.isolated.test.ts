@@ -1,0 +1,15 @@
+/** Registers the tests that the testing guide prints. */
+import { stripTypeScriptTypes } from 'node:module';
+import { compileFunction } from 'node:vm';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+
+const IMPORTS = { expect, onTestFinished, test, vi, TestCluster };
+
+describe.each(['first.crash()', 'useFakeTimers'])('the example of the guide with %s', (text) => {
+  // Node 22 cannot compile `await using`. A cluster in virtual time leaves nothing running without it.
+  const block = codeBlockWith('docs/guides/testing.md', text).replaceAll('await using', 'const');
+  const code = stripTypeScriptTypes(block).replaceAll(/^import .*$/gm, '');
+  Reflect.apply(compileFunction(code, Object.keys(IMPORTS)), undefined, Object.values(IMPORTS));
+});
