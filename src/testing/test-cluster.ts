@@ -119,7 +119,7 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * Advances virtual time. Resolves when all timers that are due by then have run. Real timers, such as `setTimeout`,
-   * are not affected.
+   * and `Date` are not affected: see `docs/guides/testing.md#sleep-and-read-the-time`.
    *
    * @param duration - milliseconds, or a string such as `20s`
    */

@@ -37,7 +37,10 @@ export class TestProcess {
 
   /** The identity of the process in Leases. */
   readonly name: string;
-  /** The client of the process, as returned by `connect`. */
+  /**
+   * The client of the process, as returned by `connect`. Its `close()` waits for a dead holder or a crash delay only
+   * while the test advances time.
+   */
   readonly leasehold: Leasehold;
   /** All events that the process's client has emitted so far. */
   readonly events: readonly LeaseholdEvent[];

@@ -25,7 +25,12 @@ export const HELD_MEMBERS = [
   Symbol.asyncDispose,
 ] as const;
 
-/** A lock that this process holds, until it is released or lost. */
+/**
+ * A lock that this process holds, until it is released or lost.
+ *
+ * A copy such as `{ ...held }` has the same `signal` and working methods, but its `valid` and `validFor` do not change.
+ * `structuredClone` and `postMessage` reject the object: send its `name` and `fence`.
+ */
 export interface Held extends AsyncDisposable {
   readonly name: string;
   /**
@@ -42,7 +47,7 @@ export interface Held extends AsyncDisposable {
    * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST` if the lock was lost, `EXPIRED`
    * after `atMost`, `ABORTED` if the callback of `run` has thrown, or `CLOSED` if the client closes. After `CLOSED`,
    * the lock stays held until the work inside `run` has ended. After a shutdown signal, a lock of `acquire` waits for
-   * {@link Held.release}: see `docs/reference/client.md`.
+   * {@link Held.release}: see `docs/reference/client.md`. Your own `release()` does not abort the signal.
    *
    * `aborted` and `throwIfAborted()` read the clock, as {@link Held.valid} does. A copy by `AbortSignal.any()` does not.
    */
@@ -54,7 +59,7 @@ export interface Held extends AsyncDisposable {
   readonly releaseRequested: AbortSignal;
   /**
    * Moves the limit of `atMost` to `duration` from now. Work that calls it at each step loses its lock only if it
-   * hangs. A reentrant call never shortens the limit of the enclosing `run`.
+   * hangs. A reentrant call never shortens the limit of the enclosing `run`. Costs at most about one write a second.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT` without `atMost`; `EXPIRED` or `LOST` if the hold has ended
    */

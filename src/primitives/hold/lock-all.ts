@@ -22,6 +22,10 @@ export interface NamedLock<N extends string> {
 /**
  * Several locks that are held together or not at all. They are acquired in the order of their Lease names, so programs
  * that take several locks only in this way cannot deadlock. Create it with {@link Leasehold.lockAll}.
+ *
+ * A call inside another `lockAll`, or inside `run` of a lock, can still deadlock. It takes only exclusive locks of one
+ * namespace, and each costs as much as it does alone. If one lock is lost, the signal aborts, and the others stay held
+ * until the release.
  */
 export class LockAll<N extends string = string> {
   /** The names that you gave, without duplicates. */

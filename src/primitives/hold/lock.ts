@@ -37,7 +37,9 @@ export class Lock {
    * Holds the lock while `work` runs, and releases it afterwards.
    *
    * `work` should stop when `signal` aborts: another process can get the lock soon. If `work` throws, `signal` aborts
-   * before the release, which stops its other branches.
+   * before the release, which stops its other branches. So read the body of a failed `fetch` before you throw.
+   *
+   * A free lock costs two writes. A wait costs a rejected write, a write to join the queue, and a watch.
    *
    * @example
    * ```ts
@@ -45,8 +47,8 @@ export class Lock {
    *   await sendInvoices({ signal, fence });
    * });
    * ```
-   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran; and the errors of
-   * {@link Lock.acquire}
+   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran, or `EXPIRED` after
+   * `atMost`; and the errors of {@link Lock.acquire}
    */
   async run<T>(
     work: ((held: Held) => T | Promise<T>) & Ended<T>,
@@ -70,8 +72,8 @@ export class Lock {
    * if (!result) console.log('another process writes the report');
    * ```
    * @returns undefined if the lock is taken. An outage never counts as that: the call rejects.
-   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran; and the errors of
-   * {@link Lock.tryAcquire}
+   * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran, or `EXPIRED` after
+   * `atMost`; and the errors of {@link Lock.tryAcquire}
    */
   async tryRun<T>(
     work: ((held: Held) => T | Promise<T>) & Ended<T>,
@@ -109,7 +111,8 @@ export class Lock {
 
   /**
    * Takes the lock if it is free. Resolves with undefined if the lock is already held. If the holder seems dead, the
-   * call waits up to one TTL to confirm the death. The call then also waits for the holder's `lockDelay`.
+   * call waits up to one TTL to confirm the death. The call then also waits for the holder's `lockDelay`. It also
+   * waits for a release that this process has begun. A try of a held lock costs one rejected write and two reads.
    *
    * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`, within about
    * 5 s if the API server does not respond
@@ -126,8 +129,11 @@ export class Lock {
   }
 
   /**
-   * Asks the current holders to release the lock: their `held.releaseRequested` aborts. Each holder decides whether to release.
-   * See `docs/guides/locks.md#ask-a-holder-to-release`.
+   * Asks the current holders to release the lock: their `held.releaseRequested` aborts. Each holder decides whether to
+   * release. See `docs/guides/locks.md#ask-a-holder-to-release`. Sends one GET and one PUT.
+   *
+   * If you acquire right after this call, you come after all earlier waiters, but before a holder in your own process
+   * that awaits its `release()` and queues again. If only one of you wants a read lock, that order can be reversed.
    *
    * @returns the number of holders: 0 if the lock is free
    * @throws LeaseholdError `INVALID_ARGUMENT`, `FOREIGN_LEASE`, `FORBIDDEN`, `NAMESPACE_NOT_FOUND`, `API_UNREACHABLE`

@@ -14,19 +14,24 @@ export interface LockOptions {
 export interface AcquireOptions {
   /**
    * How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. 0 means one try of at
-   * most a second, which fails with `TIMEOUT` unless the lock is free.
+   * most a second, which fails with `TIMEOUT` unless the lock is free. In `lockAll`, all locks share that second.
    */
   readonly timeout?: Duration;
   /** Stops the wait. */
   readonly signal?: AbortSignal;
   /**
    * If true, a call inside a `run()` callback on the same lock shares that hold, or throws its loss. If false (the
-   * default), such a nested call fails with `REENTRANT`. See `docs/guides/stopping-work.md`.
+   * default), such a nested call fails with `REENTRANT`. See `docs/guides/stopping-work.md#nested-calls`.
+   *
+   * A nested `run` keeps the lock until it ends, even if nobody awaits it. So a loop in which each callback starts the
+   * next one never releases the lock. A nested `acquire` keeps nothing, and its signal aborts at the release. The
+   * nested signal aborts with the outer one, but an error in a nested callback does not abort the outer signal.
    */
   readonly reentrant?: boolean;
   /**
-   * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. If false (the default), a deadlock only logs a
-   * warning. Set this option only if the caller keeps its other locks until the wait ends: see `docs/guides/locks.md#fail-a-deadlocked-wait`.
+   * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. If false (the default), the event `deadlock`
+   * only warns of it. Set this option only if the caller keeps its other locks until the wait ends: see
+   * {@link DetectDeadlock}.
    */
   readonly detectDeadlock?: DetectDeadlock;
   /**
@@ -56,7 +61,14 @@ export interface TryResult<T> {
 
 export type TryOptions = Omit<AcquireOptions, 'timeout' | 'detectDeadlock'>;
 
-/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/locks.md#fail-a-deadlocked-wait`. */
+/**
+ * Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/locks.md#fail-a-deadlocked-wait`.
+ *
+ * One wait fails, and only if every wait of the deadlock uses this option or `lockAll`. The detection covers one
+ * namespace, and up to 16 locks and 64 processes. It does not see a process that has not joined the queue yet, or a
+ * task that waits for something other than a lock. A wait with this option reads the lock and the sessions of its
+ * holders three times per TTL.
+ */
 export type DetectDeadlock =
   | boolean
   | {
@@ -69,7 +81,7 @@ export type DetectDeadlock =
 export interface SemaphoreOptions extends LockOptions {
   /**
    * The number of permits across the namespace, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the
-   * same time; see `docs/guides/locks.md#limits-of-shared-locks`.
+   * same time, or 500 with long metadata. Further calls fail with `API_ERROR`. See `docs/guides/locks.md#limits`.
    */
   readonly permits: number;
 }

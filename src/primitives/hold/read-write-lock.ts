@@ -7,10 +7,12 @@ import type { Lock } from './lock.ts';
  * A lock that one process can hold for writing, or many at the same time for reading. Create it with
  * {@link Leasehold.readWriteLock}.
  *
- * Processes take turns, so writers do not starve. See `docs/guides/locks.md#order`.
+ * Processes take turns, so writers do not starve. All waiting readers of one process get the lock together, so a reader
+ * can overtake a writer once. In the first second of its read lock, a process also admits further readers without
+ * checking the queue. See `docs/guides/locks.md#order`.
  *
  * A reader cannot become a writer: acquiring `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring
- * `read` inside `write.run()`.
+ * `read` inside `write.run()`. After `read.acquire()`, a `write` waits for that read lock, so release it first.
  */
 export class ReadWriteLock {
   readonly name: string;
@@ -43,7 +45,8 @@ export class ReadWriteLock {
    * call, because `held` becomes invalid at once. Release the returned read lock when you are done. Sends one PUT.
    *
    * Inside `write.run()`, the signal and the result of `run()` then follow the read lock, which is released if `run()`
-   * rejects. Reentrant calls that still use the write lock lose it.
+   * rejects. Reentrant calls that still use the write lock lose it. To move the limit of `atMost`, call `extend` on the
+   * read lock.
    *
    * @example
    * ```ts

@@ -92,7 +92,11 @@ export class Semaphore {
 
   /**
    * Changes the number of permits. The change applies to all programs that passed the same `permits` option to
-   * `semaphore()` as this program, and 0 pauses all programs. To undo the change, resize to that original number. See `docs/guides/locks.md#change-the-number`.
+   * `semaphore()` as this program, and 0 pauses all programs. To undo the change, resize to that original number.
+   * See `docs/guides/locks.md#change-the-number`.
+   *
+   * A call for more permits than the new limit waits until you raise it, and so do all calls behind it. A semaphore has
+   * one resize at a time, and none on a lock server.
    *
    * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *

@@ -34,8 +34,9 @@ In PostgreSQL, each role other than the one that installs the script needs:
 Transactions of the same lock wait for each other, also for that of a frozen
 process. PostgreSQL ends one that idles for a minute after the call. For another
 limit, set idle_in_transaction_session_timeout for the session, role or
-database. MySQL and MariaDB wait for 8 hours: set wait_timeout in MySQL, and
-idle_write_transaction_timeout in MariaDB.
+database. A limit for the whole server counts only if it is at most an hour.
+MySQL and MariaDB wait for 8 hours, and later calls fail with error 1205: set
+wait_timeout in MySQL, and idle_write_transaction_timeout in MariaDB.
 
 With snapshot isolation, a transaction that has waited can fail instead, even if
 it has the same token. Retry the whole transaction after these errors:
