@@ -7,10 +7,12 @@
 #
 # Runs a command while it holds the lock. The parameters are those of the sidecar, such as --wait 0s
 # or --mode read. The command finds LEASEHOLD_FENCE in its environment. It cannot read from a terminal.
+# A function runs with your shell options and inherited traps, which do not affect the renewal.
 #
 # If the lock is lost, the command and its children get SIGTERM, and SIGKILL before others can get the
 # lock. The exit code is that of the command, or as with `leasehold exec`: 64 wrong usage, 69 no sidecar,
 # 70 it refuses, 76 others held the lock during the whole wait, 79 the lock was lost.
+# If the process that renews the lock dies, the command and its children get SIGKILL at once.
 #
 # The lock is released only when no child of the command runs any more. Children that outlive the
 # command get SIGTERM after one second, and SIGKILL after two. A child escapes if it calls setsid, or

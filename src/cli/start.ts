@@ -22,6 +22,8 @@ With kubectl-leasehold on the PATH, leasehold is also a kubectl plugin:
 
 Commands that use the cluster also take kubectl's --as, --as-group, --as-uid,
 --cluster, --user and --request-timeout. 'leasehold -n billing ls' works, too.
+A name with a leading dash must follow --. Run suggested commands in bash or
+zsh, because other shells may misread how they quote unprintable characters.
 
 Each command has its own help, such as 'leasehold exec --help'.`;
 

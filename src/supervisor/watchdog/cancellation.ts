@@ -4,6 +4,7 @@ import { isWatchdog, type CommandProcesses } from './command-processes.ts';
 /**
  * Tracks the processes that handle a SIGTERM which was forwarded to the command's process group. A shell dies of that
  * signal at once, while the tool that it runs may still roll back its work. Without `/proc`, no process is tracked.
+ * gVisor does not show which processes ignore the signal, so there they count as handlers too.
  */
 export class Cancellation {
   readonly #processes: CommandProcesses;

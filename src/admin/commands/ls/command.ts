@@ -34,7 +34,12 @@ servers like an application, so it needs the same Role. If their Pods are not
 reachable, it forwards a port, which needs get and create on pods/portforward.
 
 --deadlocks lists only processes that wait for each other, one line each: the
-first waits for what the second holds, and so on in a cycle.
+first waits for what the second holds, and so on in a cycle. With -A, it also
+finds deadlocks across namespaces. PROOF says how sure the deadlock is:
+  certain      the caller keeps its locks while it waits, as in lockAll or with
+               detectDeadlock
+  likely       the caller is inside run() of the lock that it holds
+  possible     the caller's process holds the lock, perhaps for another task
 
 In a narrow terminal, long names are truncated and some columns are omitted;
 -o wide shows everything. States: docs/operations/inspect-and-repair.md.

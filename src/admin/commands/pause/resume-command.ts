@@ -9,7 +9,8 @@ If a clock was ahead, the job waits until that time. --rewind removes the future
 times from its Lease. A tick that has run early then runs again when it is due.
 
 A lock that was paused with 'leasehold resize --permits 0' admits waiters again,
-up to the limit that is configured in the programs that use it.
+up to the limit that is configured in the programs that use it. The command does
+not restore a resize from before the pause.
 
 Needs get and update on leases, and create on events to write an Event on the
 Lease. For a lock, it needs the same permissions as 'leasehold resize'.

@@ -10,7 +10,9 @@ stays taken until 'leasehold unreserve'. A reservation never expires, so prefer
 'leasehold exec' if one command covers all the work.
 
 If the owner has already reserved the lock, this prints the same token. So runs
-with the same owner do not exclude each other: give each its own owner.
+with the same owner do not exclude each other: give each its own owner. Owners
+are compared exactly, and have at most 244 characters. A repeated command does
+not change the reason.
 
 If this command is killed or ends with code 69, the lock may be reserved.
 Repeat the command, or run 'leasehold unreserve'.

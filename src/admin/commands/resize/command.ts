@@ -9,10 +9,14 @@ in use, and asks for confirmation.
 
   A higher limit admits waiters while permits are free.
   A lower limit takes no permits from holders. No waiter is admitted until
-    enough permits are released.
+    enough permits are released. A call for more permits than the limit waits
+    until you raise the limit, and so do all calls behind it.
   A limit of 0 pauses any lock, including a Pod lock. Holders keep the lock, and
     no waiter is admitted until 'leasehold resume' ends the pause.
   To undo a resize, pass the limit that is configured in the programs.
+
+A semaphore has one resize at a time. The locks of a lock server cannot be
+resized or paused.
 
 The command reads the programs' configured limit from the Lease. Pass that limit
 with --stated if no program is using the semaphore, or if the programs have

@@ -81,6 +81,10 @@ With --http
   valid for --lease-duration minus --renew-deadline (5 s by default, and with a
   longer --ttl) after the request was sent. No other candidate leads during that
   time, so a leader waits for it to pass before resigning.
+  With a --ttl below 15 s, a response is valid for a third of the TTL. If the
+  API server is down, a follower keeps reporting the last known leader, and the
+  leader stops reporting itself: by default 7 s after its last renewal.
+  Ask on a connection that stays open, because new ones can time out under load.
   With hostNetwork, see 'leasehold probe --help'.
 
 Examples

@@ -59,7 +59,8 @@ how to free the lock.
 
 The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
 LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
-that the command writes to should reject lower tokens.
+that the command writes to should reject lower tokens. The lock's metadata has
+the name of the program, but not its arguments.
 
 Put -- before the command, so that its flags are not taken for leasehold's.
 
@@ -81,9 +82,11 @@ When the lock is lost
   watchdog cannot work, so leasehold exec refuses to start: use WSL.
   With the default TTL, the command outlasts an outage of about 3 minutes.
 
-When --timeout passes behind a dead holder
-  the command does not run. leasehold stays for up to the holder's TTL and
-  lock-delay, and frees the lock for the next run. A signal ends that wait.
+Behind a dead holder
+  If --timeout passes, the command does not run. leasehold stays for up to the
+  holder's TTL and lock-delay to free the lock, unless a signal ends that wait.
+  For about two TTLs after the death, --try exits with 75. A later --try waits
+  for a TTL, and takes the lock.
 
 When the command ends
   the processes that it has left running get a second to end, then SIGTERM, then
@@ -103,7 +106,7 @@ When leasehold is killed
 In a terminal
   the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
   stdout are a terminal and /bin/sh supports job control. A suspended leasehold
-  does not renew, so the command is killed after the TTL.
+  does not renew, so the command is killed before the TTL ends.
 
 Examples
   leasehold exec migrations -- npm run migrate

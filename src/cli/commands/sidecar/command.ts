@@ -48,8 +48,8 @@ If a program that uses a client package dies, its locks pass on after
 LEASEHOLD_SIDECAR_TTL sets the default of both TTLs. With a minute or more,
 locks and terms outlast an outage of the API server of 70 % of the TTL.
 
-In a Pod, it starts even if the API server is unreachable. Requests then wait,
-or fail with the cause.
+It checks its permissions at the start. In a Pod, it starts even if the API
+server is unreachable. Requests then wait, or fail with the cause.
 
 Pods with hostNetwork share localhost: see 'leasehold probe --help'.
 
