@@ -13,7 +13,12 @@ mkdirSync(directory, { recursive: true });
 let count = 0;
 /** The blocks in the reference pages are signatures, not examples. */
 const exclude = ['docs/reference/library*.md'];
-const sources = ['README.md', 'docs/**/*.md', 'examples/controller/README.md', 'src/**/*.ts'];
+const sources = [
+  'README.md',
+  'docs/**/*.md',
+  'examples/{controller,leader-queue}/README.md',
+  'src/**/*.ts',
+];
 for (const file of globSync(sources, { exclude })) {
   for (const block of blocksOf(readFileSync(file, 'utf8'))) {
     count += 1;

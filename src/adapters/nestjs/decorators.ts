@@ -34,7 +34,8 @@ export interface LockedOptions extends AcquireOptions, LockOptions {}
  * the fencing token and the abort signal.
  *
  * @param name - a template for the lock name, or a function that computes the name from the arguments. In a template,
- *   `:id` stands for the argument `id`, and `:order.id` for a property of the argument `order`.
+ *   `:id` stands for the argument `id`, and `:order.id` for a property of the argument `order`. Give a function if a
+ *   minifier or another decorator replaces the method, because a template needs the names of its parameters.
  * @throws LeaseholdError `INVALID_ARGUMENT` if the template names an unknown parameter. Calls of the method reject with
  *   the errors of {@link Lock.run}.
  */
@@ -84,6 +85,8 @@ export function LeaderOnly(
  *
  * If the method returns early, the process keeps leading, and warns once. If it throws, the signal of that call aborts,
  * the error is logged, and the method is called again with a backoff from 1 s to 30 s.
+ *
+ * The method runs once for each instance of its class, so each instance needs its own injection token.
  *
  * @param election - the name of the election, which methods with {@link LeaderOnly} can share
  * @param options - see {@link Leasehold.election}; set them on only one method per election

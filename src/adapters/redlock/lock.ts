@@ -34,8 +34,8 @@ export class Lock {
 
   /**
    * The time until which the lock is guaranteed to be exclusive, in milliseconds since the epoch, or 0 if the lock is
-   * lost. The value is at most 80 % of the session's TTL in the future. Each session renewal moves it forward, up to
-   * the end of the requested duration.
+   * lost or after `quit()`. The value is at most 80 % of the session's TTL in the future. Each session renewal moves it
+   * forward, up to the end of the requested duration, so read it again after each step.
    */
   get expiration(): number {
     return Math.min(this.#expiration, resourcesByLock.get(this)?.safeUntil ?? 0);

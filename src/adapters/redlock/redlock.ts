@@ -117,7 +117,8 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Keeps the resources locked for `duration` milliseconds from now. Use the returned lock afterwards.
+   * Keeps the resources locked for `duration` milliseconds from now. Use the returned lock afterwards. Writes once for
+   * each resource.
    *
    * @throws ExecutionError if they are no longer held, or if a signal is closing the client of a lock from `acquire`
    */
@@ -142,7 +143,7 @@ export class Redlock extends EventEmitter {
 
   /**
    * Keeps the resources locked while `routine` runs, without a time limit. If `routine` throws, its signal aborts before
-   * the release.
+   * the release. Writes once for each resource shortly before each `duration` ends, at most once a second.
    *
    * @returns the result of `routine`
    * @throws the error of `routine`; ExecutionError if the lock cannot be acquired, or is lost while `routine` runs

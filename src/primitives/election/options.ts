@@ -9,12 +9,16 @@ export interface ElectionOptions {
   /**
    * Sets `leaseDuration`, `renewDeadline` and `retryPeriod` together. With a minute or more, a leader outlasts an outage
    * of the API server of 70 % of it. Whole seconds, from 2 s to an hour; 15 s gives the defaults. Use the same in all
-   * programs.
+   * programs: if they differ, a candidate waits for the longer of its own and a dead leader's.
+   *
+   * A leader that cannot renew loses its term before the TTL ends, and its work has the rest to stop. From 15 s on,
+   * that rest is a fifth of the TTL, but at least 5 s.
    */
   readonly ttl?: Duration;
   /**
    * Other candidates take over from a leader that has not renewed for this long. Whole seconds, from 2 s to an hour;
-   * the default is 15 s. Use the same in all programs.
+   * the default is 15 s. Use the same in all programs. Raising only this option does not help a leader through an
+   * outage, because it still loses its term at the `renewDeadline`.
    */
   readonly leaseDuration?: Duration;
   /**
@@ -37,6 +41,9 @@ export interface ElectionOptions {
   /**
    * A whole number from -1,000,000 to 1,000,000. A candidate asks a leader of lower priority to resign, after
    * `preemptAfter`. By default, a candidate has no priority: it does not preempt and is not preempted.
+   *
+   * Candidates with a priority need the permissions for locks. Each has a session, and an entry in a shared lock
+   * `candidates of NAME`, which costs one watch, up to three writes to join, and two to leave.
    */
   readonly priority?: number;
   /** How long a candidate waits before it asks a leader of lower priority to resign. The default is `leaseDuration`. */
@@ -48,8 +55,8 @@ export interface ElectionOptions {
   readonly standFor?: Duration;
   /**
    * Returns whether this process may lead. It is called every `retryPeriod`. Any result except `true` means unhealthy,
-   * and so does an error. An unhealthy candidate does not try to lead, and an unhealthy leader resigns: see
-   * `docs/guides/elections.md#options`.
+   * and so does an error. An unhealthy candidate does not try to lead, and an unhealthy leader aborts its `signal`, and
+   * resigns when its work has ended. If the work still runs one `renewDeadline` later, the term is lost.
    */
   readonly health?: () => boolean | Promise<boolean>;
   /** A call of `health` that takes longer than this counts as unhealthy. The default is 1 s. */
@@ -59,7 +66,8 @@ export interface ElectionOptions {
 export interface CampaignOptions {
   /**
    * Ends the call. In a campaign it ends the candidacy, and with {@link Election.run} also the leadership. With
-   * {@link Election.observe} it ends only the iteration.
+   * {@link Election.observe} it ends only the iteration. A candidate must watch a dead leader for a whole lease
+   * duration, so a shorter campaign never takes over from it, and a shorter observation still shows it.
    */
   readonly signal?: AbortSignal;
 }

@@ -88,7 +88,8 @@ export class Group {
 
   /**
    * Makes this process a member. Retries while the API server cannot be reached. A process may be a member several
-   * times.
+   * times. Joining and leaving cost one write each, or a few if many join at once. A member renews its session, keeps
+   * three watches, and sends up to five reads a minute.
    *
    * @example
    * ```ts
@@ -139,7 +140,9 @@ export class Group {
 
   /**
    * Yields the current members, and then the members after each change. Ends when `signal` aborts, when the client is
-   * closed, or when the loop is left. Needs no membership.
+   * closed, or when the loop is left. Needs no membership, and shares one watch with the rest of the process. If all
+   * members die at once, noticing that takes a minute and up to five TTLs. A process that lives for less than a TTL
+   * still sees a member that has died: call {@link Group.members} there.
    *
    * @example
    * ```ts

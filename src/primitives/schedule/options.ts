@@ -10,16 +10,20 @@ import { ambiguityOf } from './ambiguities.ts';
 /** When a job runs, and for how long. Give either `every` or `cron`. A duration that is a number must be a multiple of 1,000 ms. */
 export interface JobOptions {
   /**
-   * The interval between runs: at least 1 s. Runs are due at multiples of the interval since the Unix epoch, so `'1h'`
-   * means every full hour in UTC.
+   * The interval between runs: from 1 s to 24 days. Runs are due at multiples of the interval since the Unix epoch, so
+   * `'1h'` means every full hour in UTC.
    */
   readonly every?: Duration;
   /**
    * A cron expression: minute, hour, day of the month, month and day of the week, with an optional first field for the
    * second. `L`, `W`, `#`, `?` and steps such as `0/5` are supported.
+   *
+   * When daylight saving time begins, all fixed times of the skipped hour share one run at its end. When it ends, they
+   * run only the first time. With a step or `*` in the second, minute or hour, the job keeps its interval: it has no
+   * ticks in the skipped hour, and runs in both repeated hours.
    */
   readonly cron?: string;
-  /** The IANA time zone of `cron`, such as `'Europe/Berlin'`. The default is UTC. */
+  /** The IANA time zone of `cron`, such as `'Europe/Berlin'`, but no abbreviation. The default is UTC. */
   readonly timeZone?: string;
   /**
    * The longest time that a run may take, including all `retries`: from 1 s to 168 h. After that time, the run's
@@ -30,13 +34,14 @@ export interface JobOptions {
   readonly atLeast?: Duration;
   /**
    * What to do about ticks that no process could run. The default, `'last'`, runs the latest of them as soon as
-   * possible. `'skip'` runs none of them, for work that must not be over a minute late.
+   * possible. `'skip'` runs none of them, for work that must not be over a minute late, or a minute and a TTL after a
+   * crash. It also skips a tick that falls due during a run. A skipped tick stays skipped if you remove the option.
    */
   readonly catchUp?: 'skip' | 'last';
   /**
    * How many times a run is retried: from 0 (the default) to 100. A run is retried if it fails, is stopped, or its
    * process dies. Any process may start the retry, but only before the next tick and before `atMost` has passed.
-   * After a crash, the retry may start later than `atMost`.
+   * After a crash, the retry may start later than `atMost`. If replicas differ, the lower number applies.
    */
   readonly retries?: number;
   /** The delay before the first retry. It doubles with each further retry. The default is 10 s. */

@@ -80,8 +80,15 @@ export class Shards {
    * Makes this process a member, and calls `work` for each shard that the member owns. When `signal` aborts or the
    * client is closed, the member stops its work and hands its shards over. Then `run` resolves.
    *
-   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/guides/shards-and-counters.md` says
-   * what happens if `work` returns earlier or throws.
+   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. If it returns earlier,
+   * it is not called again while this member owns the shard. If it throws, its signal aborts, and it is called again
+   * with a backoff from 1 s to a minute.
+   *
+   * The members are the group `NAME.members`, and the shards are the locks `NAME.shard-0` and so on. Starting a free
+   * shard costs one write, and a handover three writes and two watches. If a member leaves with over 1,000 shards, some
+   * have no owner for a while.
+   *
+   * A process that lives for less than a TTL does not get the shards of a dead member, and reports `session-silent`.
    *
    * @example
    * ```ts

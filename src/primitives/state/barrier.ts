@@ -51,7 +51,9 @@ export class Barrier {
    * party, also within one process.
    *
    * If a party gives up (`timeout`, `signal`, `close()`) or its process dies, the generation is broken: all waiting
-   * calls fail with `BROKEN`, and so do later ones until {@link Barrier.reset}.
+   * calls fail with `BROKEN`, and so do later ones until {@link Barrier.reset}. Deleting the Lease also fails the
+   * waiting calls. A party that gives up while the API server cannot be reached fails after 5 s with
+   * `UNKNOWN_OUTCOME`, and may still count as arrived.
    *
    * If the session of another party seems dead, the last party waits for up to one TTL to be sure.
    *

@@ -58,6 +58,8 @@ export class Counter {
    * Retries while the API server cannot be reached. After `TIMEOUT`, `ABORTED` and `CLOSED` nothing was added; after
    * `UNKNOWN_OUTCOME` it may have been.
    *
+   * Costs one write, and also one read if other processes write. Calls that arrive during a write share the next one.
+   *
    * @param n - a whole number, which may be negative; the default is 1
    * @example
    * ```ts

@@ -63,7 +63,7 @@ export class Latch {
   }
 
   /**
-   * Waits until the latch is open.
+   * Waits until the latch is open. Costs one watch for the process, and one read every 12 s.
    *
    * @throws LeaseholdError as {@link Latch.countDown}, except `UNKNOWN_OUTCOME`
    */
@@ -84,7 +84,8 @@ export class Latch {
   }
 
   /**
-   * Closes the latch and resets it to the count that this program declares. See `docs/guides/shards-and-counters.md#counter-latch-and-barrier`.
+   * Closes the latch and resets it to the count that this program declares. Calls that waited when it opened still
+   * return, and others wait for the new count.
    *
    * @throws LeaseholdError as {@link Latch.countDown}, except `STATE_DISAGREES`
    */

@@ -40,7 +40,7 @@ test('PM2 kills a draining leader, but lets it resign with the documented timeou
   const holder = async (name: string) => (await fixture().mustLease(name)).spec?.holderIdentity;
 
   try {
-    const command = codeBlockWith('docs/guides/elections.md', 'pm2 start').trim();
+    const command = codeBlockWith('docs/reference/client.md', 'pm2 start').trim();
     await start('documented', ...command.slice(command.indexOf('--')).split(' '));
     await start('plain');
     const stopped = pm2('stop', 'documented');

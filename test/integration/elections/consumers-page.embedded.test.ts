@@ -7,6 +7,8 @@ import { useFixture } from '../../support/fixture.ts';
 import { DRAINING, drainingLeader, saveProgram } from '../../support/leader-program.ts';
 
 const GUIDE = 'docs/guides/elections.md';
+const CLIENT = 'docs/reference/client.md';
+const RECIPE = 'examples/leader-queue/README.md';
 
 const fixture = useFixture();
 const save = (name: string, code: string) => saveProgram(join(fixture().directory, name), code);
@@ -27,7 +29,7 @@ async function finishDraining(program: Program): Promise<void> {
 test.each([true, false])(
   'a listener for unhandledRejection resigns before the exit only if it is bound: %s',
   async (isBound) => {
-    const block = codeBlockWith(GUIDE, 'unhandledRejection');
+    const block = codeBlockWith(CLIENT, 'unhandledRejection');
     const setUp = isBound ? block : block.replace('AsyncResource.bind', '');
     const program = await start(
       drainingLeader('orders', { setUp, work: 'Promise.reject(new Error());' }),
@@ -43,7 +45,7 @@ test.each([true, false])(
   async (forwards) => {
     await save('worker.mjs', drainingLeader('orders'));
     const program = await start(`
-    ${forwards ? codeBlockWith(GUIDE, 'node:cluster') : "import cluster from 'node:cluster';"}
+    ${forwards ? codeBlockWith(CLIENT, 'node:cluster') : "import cluster from 'node:cluster';"}
     if (cluster.isPrimary) cluster.fork();
     else await import('./worker.mjs');`);
     const finished = program.end();
@@ -63,11 +65,11 @@ test('a worker of node:cluster that closes its election first can take a lock wh
       await untilAborted(signal);
       await leasehold.lock('job').run(() => console.log('drained'));
     }
-    ${codeBlockWith(GUIDE, 'unless-handled')}
+    ${codeBlockWith(RECIPE, 'unless-handled')}
     process.exit();`,
   );
   const program = await start(`
-    ${codeBlockWith(GUIDE, 'node:cluster')}
+    ${codeBlockWith(CLIENT, 'node:cluster')}
     if (cluster.isPrimary) cluster.fork();
     else await import('./worker.mjs');`);
   expect((await program.end()).output).toContain('drained');

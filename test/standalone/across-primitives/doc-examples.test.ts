@@ -55,7 +55,7 @@ test('the token refresh of the manual spends its token once, although its proces
 test('the consumer of the manual retries its start while the source is occupied, also in a later term', async () => {
   const process = cluster.process('a');
   let source = 'occupied';
-  const outcome = run(codeBlockWith('docs/guides/elections.md', 'attempt'), process, {
+  const outcome = run(codeBlockWith('examples/leader-queue/README.md', 'attempt'), process, {
     console: { error: () => undefined },
     setTimeout: (delay: number, _: null, { signal }: Leadership) => sleep(process, delay, signal),
     lead: ({ signal }: Leadership) => {
@@ -95,5 +95,73 @@ test.each([
     await cluster.settled(leader.leasehold.close());
     await cluster.advance('5s');
     expect(cluster.leader('controller')).toMatch(next);
+  },
+);
+
+const NIGHTLY = '0 3 * * *';
+/** Simulating whole days of an election would take seconds. */
+const FREQUENT = '*/10 * * * *';
+
+/** Starts a replica with the manual's job for canaries. `runs` gets the name of the replica that begins a run. */
+function startReporter(name: string, runs: string[], role: string, cron = NIGHTLY) {
+  const process = cluster.process(name, { exitOnStuckWork: true });
+  const pod = { role };
+  const block = codeBlockWith('docs/guides/scheduled-work.md', 'canary').replace(NIGHTLY, cron);
+  const outcome = run(block, process, {
+    readFile: () => pod.role,
+    writeReportOf: async ({ signal }: { signal: AbortSignal }) => {
+      runs.push(name);
+      await sleep(process, 60_000, signal);
+    },
+  });
+  const job = process.leasehold.job('nightly-report', { cron, atMost: '10m' });
+  return { process, pod, outcome, job };
+}
+
+/** Advances to 10 s after the job's next tick. */
+async function passTick({ job }: ReturnType<typeof startReporter>): Promise<void> {
+  const { next, serverTime } = await cluster.settled(job.status());
+  await cluster.advance(Date.parse(next ?? '') - Date.parse(serverTime) + 10_000);
+}
+
+test('with the job of the manual, a canary takes no tick, and catches up after its promotion', async () => {
+  const runs: string[] = [];
+  const canary = startReporter('canary', runs, 'canary', FREQUENT);
+  await cluster.advance('1m');
+  const stable = startReporter('stable', runs, 'stable', FREQUENT);
+  await cluster.advance('1m');
+  await passTick(canary);
+  await cluster.advance('2m');
+  expect(runs.splice(0)).toEqual(['stable']);
+
+  await cluster.settled(stable.process.leasehold.close());
+  expect(await cluster.settled(stable.outcome)).toBe('done');
+  await passTick(canary);
+  expect(runs).toEqual([]);
+
+  canary.pod.role = 'stable';
+  await cluster.advance('2m');
+  expect(runs).toEqual(['canary']);
+});
+
+test.each(['shuts down', 'becomes a canary', 'is cut off'])(
+  'with the job of the manual, a stable replica retries the run of a leader that %s',
+  async (cause) => {
+    const runs: string[] = [];
+    const leader = startReporter('leader', runs, 'stable');
+    await cluster.advance('1s');
+    startReporter('stable', runs, 'stable');
+    await cluster.advance('2m');
+    const canary = startReporter('canary', runs, 'canary');
+    await cluster.settled(canary.job.trigger());
+    await cluster.advance('10s');
+
+    if (cause === 'shuts down') void leader.process.leasehold.close();
+    else if (cause === 'is cut off') leader.process.disconnect();
+    else leader.pod.role = 'canary';
+    await cluster.advance('3m');
+    expect(runs).toEqual(['leader', 'stable']);
+    await cluster.settled(leader.process.leasehold.close());
+    expect(await cluster.settled(leader.outcome)).toBe('done');
   },
 );

@@ -21,10 +21,14 @@ const MODULES: Readonly<Record<string, unknown>> = {
   vitest,
 };
 
-/** Finds the example in docs/guides/nestjs.md that contains `text`. Runs the example and returns its exports. */
+const PAGES = ['docs/guides/nestjs.md', 'examples/leader-queue/README.md'];
+
+/** Finds the example in `PAGES` that contains `text`. Runs the example and returns its exports. */
 function run(text: string, globals: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const examples = readPage('docs/guides/nestjs.md').matchAll(/^```ts\n([\s\S]*?)^```$/gm);
-  const example = [...examples].map(([, code = '']) => code).find((code) => code.includes(text));
+  const examples = PAGES.flatMap((page) => [
+    ...readPage(page).matchAll(/^```ts\n([\s\S]*?)^```$/gm),
+  ]);
+  const example = examples.map(([, code = '']) => code).find((code) => code.includes(text));
   if (example === undefined) throw new Error(`no example has ${text}`);
   const { outputText } = ts.transpileModule(example, {
     compilerOptions: {
