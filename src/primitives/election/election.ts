@@ -104,7 +104,7 @@ export class Election {
    * await leasehold.election('controller').run(async ({ signal }) => {
    *   const consumer = createConsumer(); // a new one in each term
    *   try {
-   *     await consumer.start(); // if it blocks, see docs/guides/elections.md#run-a-consumer-in-the-leader
+   *     await consumer.start(); // if it blocks, see docs/guides/elections.md#start-and-stop
    *     await untilAborted(signal);
    *   } finally {
    *     await consumer.stop();
