@@ -31,7 +31,8 @@ operator:
   enabled: true
   # Number of replicas. One is the leader, and the others are on standby.
   replicas: 2
-  # Namespaces to watch. Default: all.
+  # Namespaces to watch, with a Role in each instead of the ClusterRole. Elsewhere, a Pod with a Pod lock cannot start
+  # unless another release watches it. Default: all.
   namespaces: []
   # Creates the Lease for the operator's own leader election. Set it to false with Argo CD, which never applies a
   # Lease: `docs/operations/install.md#argo-cd-and-flux`.
@@ -52,7 +53,8 @@ operator:
     mutating: null
   # Installs admission policies that limit the operator's writes to Leases, Pods and Jobs: `docs/operations/permissions.md`.
   # Needs Kubernetes 1.30. Default: true if the policies for Pod locks are installed, and only the operator uses its
-  # ServiceAccount.
+  # ServiceAccount: the chart creates it, it is not `default`, no other value names it, and there are no
+  # `extraContainers`.
   limitWrites: null
   # Regular expressions that extract the Pod name from the `holderIdentity` of other libraries' Leases:
   # `docs/operations/recovery.md#leaders-of-other-libraries`.
@@ -214,7 +216,8 @@ networkPolicy:
   egress:
     # Permits egress to the API server and the lock servers only.
     enabled: false
-    # CIDRs of the API server. Default: any address.
+    # CIDRs of the API server, whose addresses are in the EndpointSlice `kubernetes` of the namespace `default`. Default:
+    # any address.
     cidrs: []
     # Ports of the API server.
     ports: [443, 6443]

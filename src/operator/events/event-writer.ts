@@ -108,7 +108,7 @@ interface SubjectNotice {
 
 type ReportOf<Type extends Report['type']> = Extract<Report, { type: Type }>;
 
-/** Converts a report into Events. `docs/operations/recovery.md` explains each reason. */
+/** Converts a report into Events. `docs/reference/telemetry.md` explains each reason. */
 export function noticesOf(report: Report): SubjectNotice[] {
   switch (report.type) {
     case 'revoked':
