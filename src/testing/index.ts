@@ -2,7 +2,7 @@
 export { TestCluster } from './test-cluster.ts';
 export type { TestClusterOptions, Place, LockPlace, TestServerOptions } from './test-cluster.ts';
 export { TestProcess } from './test-process.ts';
-export type { TestProcessOptions } from './test-process.ts';
+export type { TestProcessOptions, SleepOptions } from './test-process.ts';
 export { connectToServer } from './connect-to-server.ts';
 export { ApiServer } from './api-server/api-server.ts';
 export type { ApiServerOptions, ApiServerState, TokenSubject } from './api-server/api-server.ts';

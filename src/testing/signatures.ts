@@ -10,7 +10,7 @@ import { isObject } from '../util/json-fields.ts';
 import type { ApiServerOptions } from './api-server/api-server.ts';
 import type { InterruptionKind } from './api-server/listener.ts';
 import type { LockPlace, Place, TestClusterOptions } from './test-cluster.ts';
-import type { TestProcessOptions } from './test-process.ts';
+import type { SleepOptions, TestProcessOptions } from './test-process.ts';
 
 /** The signatures of `leasehold/testing`. `util/arguments.ts` has the rules. */
 
@@ -49,6 +49,11 @@ export const CLUSTER_METHODS = {
 
 /** The empty lists make these methods reject any argument, such as a duration. */
 export const PROCESS_METHODS = {
+  sleep: {
+    positional: [VALUE],
+    options: { signal: 'signal' } satisfies OptionTypes<SleepOptions>,
+    usage: "await sleep('20s', { signal })",
+  },
   pause: { positional: [], usage: 'pause(), and later resume()', isSync: true },
   disconnect: { positional: [], usage: 'disconnect(), and later reconnect()', isSync: true },
 } satisfies Record<string, Signature>;

@@ -12,7 +12,7 @@ import type { Entry as ServedEntry } from '../lock-server/server/lock-state.ts';
 import { ApiHandler } from './api-server/handler.ts';
 import { TestProcess, type TestProcessOptions } from './test-process.ts';
 import { DirectNetwork } from './virtual/direct-network.ts';
-import { VirtualHost } from './virtual/host.ts';
+import { VirtualHost, wallTimeOf } from './virtual/host.ts';
 import { VirtualTime } from './virtual/time.ts';
 import { checkArguments, checkMethods } from '../util/arguments.ts';
 import { CLUSTER_METHODS, NEW_CLUSTER } from './signatures.ts';
@@ -86,6 +86,11 @@ export class TestCluster implements AsyncDisposable {
       tokenKey: randomBytes(16).toString('hex'),
       initialResourceVersion: options.initialResourceVersion,
     });
+  }
+
+  /** The virtual time in milliseconds since 1970, like `Date.now()`. It starts on 2026-01-01 at 00:16:40 UTC. */
+  get now(): number {
+    return wallTimeOf(this.#time);
   }
 
   /** Creates a simulated process with its own client. Also creates the process's namespace if it does not exist. */

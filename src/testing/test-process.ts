@@ -1,4 +1,5 @@
-import { ttlSeconds, type Duration } from '../util/duration.ts';
+import { pause } from '../util/clock.ts';
+import { milliseconds, ttlSeconds, type Duration } from '../util/duration.ts';
 import { textOf } from '../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../util/events.ts';
 import { parseCrashDelay } from '../protocol/crash-delay.ts';
@@ -26,9 +27,14 @@ export interface TestProcessOptions {
   readonly exitOnStuckWork?: boolean | Duration;
 }
 
+export interface SleepOptions {
+  /** Ends the sleep early. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /**
  * A simulated process in a {@link TestCluster}. Pass the process's client to the code under test. A simulated crash
- * affects only the client: your own code keeps running.
+ * affects only the client and {@link TestProcess.sleep}: your other code keeps running.
  */
 export class TestProcess {
   static {
@@ -80,6 +86,17 @@ export class TestProcess {
       },
       () => undefined,
     );
+  }
+
+  /**
+   * Lets work take virtual time. The sleep belongs to this process: a pause delays its end, and after a crash it never
+   * ends.
+   *
+   * @throws the reason of `signal`, as soon as it aborts
+   */
+  async sleep(duration: Duration, { signal }: SleepOptions = {}): Promise<void> {
+    await pause(this.#host, milliseconds(duration, 'duration'), signal);
+    signal?.throwIfAborted();
   }
 
   /** Simulates SIGKILL: the process releases nothing, and its promises never settle. */

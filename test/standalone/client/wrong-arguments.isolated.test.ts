@@ -125,6 +125,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     leader: ['fails', 'a'],
   },
   process: {
+    sleep: ['fails', 0],
     pause: ['fails'],
     disconnect: ['fails'],
     crash: 'listener',

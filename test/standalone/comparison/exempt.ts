@@ -22,6 +22,10 @@ export const EXEMPT: readonly Exemption[] = [
     reason: 'The newest release does not have them. Add a program once a release does.',
   },
   {
+    methods: /^testing\/TestProcess\.sleep$/,
+    reason: 'The newest release does not have it. Add a program once a release does.',
+  },
+  {
     methods: /^nestjs\/WhileLeading$/,
     reason: 'The newest release does not have it. Add a program once a release does.',
   },

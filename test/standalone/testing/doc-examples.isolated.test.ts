@@ -1,13 +1,13 @@
 /** Registers the tests that the testing guide prints. */
 import { stripTypeScriptTypes } from 'node:module';
 import { compileFunction } from 'node:vm';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 
-const IMPORTS = { expect, onTestFinished, test, vi, TestCluster };
+const IMPORTS = { expect, test, TestCluster };
 
-describe.each(['first.crash()', 'useFakeTimers'])('the example of the guide with %s', (text) => {
+describe.each(['first.crash()', 'worker.sleep'])('the example of the guide with %s', (text) => {
   // Node 22 cannot compile `await using`. A cluster in virtual time leaves nothing running without it.
   const block = codeBlockWith('docs/guides/testing.md', text).replaceAll('await using', 'const');
   const code = stripTypeScriptTypes(block).replaceAll(/^import .*$/gm, '');

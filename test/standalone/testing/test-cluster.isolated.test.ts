@@ -4,7 +4,74 @@ import { processWarnings } from '../support/diagnostics.ts';
 
 afterEach(() => void vi.useRealTimers());
 
+describe('the sleep of a test process', () => {
+  it('ends after its duration, later in a paused process, and never in a crashed one', async () => {
+    await using cluster = new TestCluster();
+    const begin = cluster.now;
+    const woken: Record<string, number> = {};
+    const [, paused, crashed] = ['running', 'paused', 'crashed'].map((name) => {
+      const process = cluster.process(name);
+      void process.sleep('10s').then(() => (woken[name] = cluster.now - begin));
+      return process;
+    });
+    paused?.pause();
+    crashed?.crash();
+    await cluster.advance('1m');
+    paused?.resume();
+    await cluster.advance('1m');
+    expect(woken).toEqual({ running: 10_000, paused: 60_000 });
+  });
+
+  it('rejects with the reason of its signal', async () => {
+    await using cluster = new TestCluster();
+    const worker = cluster.process('worker');
+    const begin = cluster.now;
+    const slept: number[] = [];
+    const running = worker.leasehold
+      .lock('report')
+      .run(
+        ({ signal }) =>
+          worker.sleep('1h', { signal }).finally(() => slept.push(cluster.now - begin)),
+        { atMost: '1m' },
+      );
+    await expect(cluster.settled(running)).rejects.toMatchObject({ code: 'EXPIRED' });
+    expect(slept).toEqual([60_000]);
+  });
+});
+
 describe('a test cluster', () => {
+  it('has the time of the ticks of a job', async () => {
+    await using cluster = new TestCluster();
+    const job = cluster.process('worker').leasehold.job('report', { every: '1h', atMost: '1m' });
+    const runs: number[][] = [];
+    void job.run(({ tick }) => void runs.push([tick.getTime(), cluster.now]));
+    await cluster.advance('1h');
+    const [[tick = NaN, now = NaN] = []] = runs;
+    expect(tick).toBe(Date.parse('2026-01-01T01:00:00Z'));
+    expect(Math.abs(now - tick)).toBeLessThan(3_000);
+  });
+
+  it('moves in step with fake timers that start at its time', async () => {
+    await using cluster = new TestCluster();
+    vi.useFakeTimers({ now: cluster.now });
+    const begin = cluster.now;
+    const starts: number[] = [];
+    for (const name of ['first', 'second']) {
+      void cluster
+        .process(name)
+        .leasehold.lock('report')
+        .run(async () => {
+          starts.push(Date.now() - begin);
+          await new Promise((resolve) => setTimeout(resolve, 6_000));
+        });
+    }
+    for (let step = 0; step < 130; step += 1) {
+      await cluster.advance(100);
+      await vi.advanceTimersByTimeAsync(100);
+    }
+    expect(starts).toEqual([0, 6_000]);
+  });
+
   it('works with fake timers', async () => {
     vi.useFakeTimers();
     await using cluster = new TestCluster();
