@@ -5,6 +5,7 @@ import type { LeaseApi } from './lease-api.ts';
 
 /** The shortest and the default interval between the reads of one awaited Lease. */
 export const POLL_MS = 12_000;
+/** The longest interval. It grows up to this at the back of a queue and in a large group, where many processes poll. */
 const MAX_POLL_MS = 60_000;
 /** Limits the polls of a client that take turns, however many Leases it waits for. */
 const MIN_GAP_MS = 3_000;

@@ -16,7 +16,8 @@ export interface WatchMode {
 
 /**
  * The sets of query parameters with which a watch can be opened, in order of preference. Not every API server supports
- * every mode.
+ * every mode. Kubernetes 1.29 to 1.31 and 1.33 need the second one. The third is for storage without progress reports,
+ * such as etcd before 3.5.13.
  */
 const MODES: readonly [WatchMode, ...WatchMode[]] = [
   {

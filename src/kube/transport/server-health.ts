@@ -4,13 +4,15 @@ import type { Outcome, Unknown } from '../outcome.ts';
 import { lacksPermission } from '../rejection.ts';
 import type { KubeRequest } from './requests.ts';
 
-/** A response is quick if it exceeds the baseline by less than this. */
+/** A response is quick if it exceeds the baseline, which is the client's lowest latency, by less than this. */
 const QUICK_MS = 1_000;
 const MAX_BASELINE_MS = 3_000;
 /** The backoff starts after this time, which is enough to leave a dead connection or replica. */
 const GRACE_MS = 2_000;
+/** The longest gap between new connections. It also limits how late an unlimited wait notices the end of a hang. */
 export const MAX_GAP_MS = 11_000;
 const MIN_JITTER = 0.75;
+/** The backoff ends after this time without a new connection, because the old ones say nothing about the server. */
 const BACKOFF_EXPIRY_MS = 60_000;
 /** The parameter `timeout` lets the API server work on a request for at least this multiple of its timeout. */
 const MAX_STRETCH = 3;

@@ -10,7 +10,10 @@ const MAX_SMALL_RECORD = 16;
 /** The longest delay of one leave, and of all leaves of a `close()` together. */
 const MAX_DELAY_MS = 1_000;
 
-/** Spreads the leaves of replicas that stop at the same moment. See docs/protocol/locks.md#leave. */
+/**
+ * Spreads the leaves of replicas that stop at the same moment. The API server retries a plain patch without a backoff,
+ * so N at once would cost it N²/2 tries.
+ */
 export class LeaveSpreader {
   readonly #closing: AbortSignal;
   #closeDeadline: number | undefined;
