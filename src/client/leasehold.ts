@@ -99,7 +99,10 @@ export class Leasehold implements AsyncDisposable {
     return this.#core.isUsingLeases;
   }
 
-  /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/guides/locks.md`. */
+  /**
+   * Returns the lock with this name: any string of 1 to 1,024 characters. It cannot share its name with an election or
+   * a counter. See `docs/guides/locks.md`.
+   */
   lock(name: string, options: LockOptions = {}): Lock {
     return this.#lock(name, 'exclusive', options);
   }
@@ -112,7 +115,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns an object that acquires all the named locks together, or none of them. Needs at least one name. The locks
-   * are the same as those of `lock(name)`. See `docs/guides/locks.md#take-all-locks-or-none`.
+   * are the same as those of `lock(name)`. See `docs/guides/locks.md#several-locks-and-deadlocks`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     // JavaScript may pass an iterator, which can be read only once.
@@ -221,7 +224,7 @@ export class Leasehold implements AsyncDisposable {
    *
    * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
    * that await `close()`. So exit the process only after `run()` has returned. The same applies to a listener that the
-   * callback triggers, such as one for `unhandledRejection`: see `docs/guides/elections.md#run-a-consumer-in-the-leader`.
+   * callback triggers, such as one for `unhandledRejection`: see `docs/reference/client.md#exit-after-an-error`.
    */
   close(): Promise<void> {
     return this.closeBy('call');

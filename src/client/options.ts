@@ -7,8 +7,8 @@ import type { EventLogger } from './log.ts';
 export interface ConnectOptions {
   /**
    * A kubeconfig file, or a `KubeConfig` of `@kubernetes/client-node`. The credentials in a `KubeConfig` may change
-   * later. In a Pod, the default is the service account. Elsewhere the default is the same as for kubectl:
-   * `KUBECONFIG`, or `~/.kube/config`.
+   * later. In a Pod, the default is the service account, but `connect()` fails if the Pod has a kubeconfig for another
+   * cluster or namespace: see `inCluster`. Elsewhere the default is that of kubectl: `KUBECONFIG`, or `~/.kube/config`.
    */
   readonly kubeconfig?: string | KubeConfigLike;
   /** A context of the kubeconfig. The default is its current context. */
@@ -31,9 +31,12 @@ export interface ConnectOptions {
    */
   readonly ttl?: Duration;
   /**
-   * If this process crashes, its locks, terms, runs and shards pass on no sooner than this, so that requests which it has
-   * already sent can finish. That also holds for a callback that rejects after leasehold has aborted its signal. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only if all
-   * work checks the fencing token. A lock's `lockDelay` adds to it.
+   * If this process crashes, its locks, terms, runs and shards pass on no sooner than this, so that requests which it
+   * has already sent can finish. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only
+   * if all work checks the fencing token. A lock's `lockDelay` adds to it.
+   *
+   * The delay also follows a callback that rejects after leasehold has aborted its signal. A lock, permit or shard then
+   * stays held, and the outermost `run` and `close()` wait. A term or run ends at once, and its successor waits.
    */
   readonly crashDelay?: Duration;
   /**
@@ -86,8 +89,11 @@ export interface ConnectOptions {
    * before its next tick or retry, and for a shard after 30 s. Locks are exempt, and so is a process under a debugger.
    * With `false`, it never exits.
    *
-   * With `true` or a duration, it exits before any takeover, also for locks. After a request to stop, such as `resign()`
-   * or `close()`, it then exits after 30 s, or after that duration. In a Pod, pass less than the termination grace period.
+   * With `true` or a duration, it also exits for locks. After a loss or `atMost`, the work has 80 % of the time until a
+   * takeover, including any `lockDelay`, but at least 1 s. After a request to stop, such as `resign()` or `close()`, it
+   * has 30 s, or that duration. In a Pod, pass less than the termination grace period.
+   *
+   * A worker thread ends by an uncaught error, which ends the process unless you listen for the worker's `error` event.
    */
   readonly exitOnStuckWork?: boolean | Duration;
 }

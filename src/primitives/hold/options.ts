@@ -64,10 +64,10 @@ export type TryOptions = Omit<AcquireOptions, 'timeout' | 'detectDeadlock'>;
 /**
  * Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/locks.md#fail-a-deadlocked-wait`.
  *
- * One wait fails, and only if every wait of the deadlock uses this option or `lockAll`. The detection covers one
- * namespace, and up to 16 locks and 64 processes. It does not see a process that has not joined the queue yet, or a
- * task that waits for something other than a lock. A wait with this option reads the lock and the sessions of its
- * holders three times per TTL.
+ * One wait with this option fails, and only if all others of the deadlock use it too, or `lockAll`. The detection
+ * covers one namespace, and up to 16 locks and 64 processes. It does not see a process that has not joined the queue
+ * yet, or a task that waits for something other than a lock. A wait with this option reads the lock and the sessions of
+ * its holders three times per TTL.
  */
 export type DetectDeadlock =
   | boolean
