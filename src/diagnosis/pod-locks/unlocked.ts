@@ -54,6 +54,7 @@ export function lostLocks(lock: PodLockState, now: number): PodLockProblem[] {
   );
 }
 
+/** A Pod whose `until` or `at-most` has ended its hold is expected to run without the lock. */
 function mayHaveEndedByOption(pod: LockingPod, now: number): boolean {
   const { untilReady, untilExited = '', atMostSeconds = Infinity } = pod.request ?? {};
   // The margin allows for a wrong clock.
