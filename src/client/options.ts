@@ -42,7 +42,7 @@ export interface ConnectOptions {
   /**
    * How long an idle session keeps renewing its Lease. A session is idle if it neither holds nor waits for a lock.
    * Renewals stop after one to two times this duration, and the next lock then costs one extra write. At least `'1s'`;
-   * with `Infinity`, renewals never stop. The default is `'1m'`.
+   * with `Infinity`, renewals never stop. The default is `'1m'`. A group member or a running job is never idle.
    */
   readonly restAfter?: Duration;
   /**

@@ -60,7 +60,7 @@ export function Locked<Args extends readonly unknown[] = []>(
  *
  * Each process is a candidate while its application runs. When the leadership ends, the signal of {@link currentHold}
  * aborts. Another process becomes the leader only after the running calls have finished, unless the leadership was
- * lost.
+ * lost. If the method throws, the signal of that call aborts, and the process keeps leading.
  *
  * A call rejects with `INVALID_ARGUMENT` if no process would do its work: before the application has started, in a job
  * that a follower runs, and in a {@link WhileLeading} method whose term is being handed over.

@@ -45,8 +45,8 @@ export interface ObserveOptions {
 }
 
 /**
- * A set of processes that can list and observe each other. A member that dies is removed after a TTL. Create it with
- * {@link Leasehold.group}.
+ * A set of processes that can list and observe each other. A member that dies is removed after a TTL, but other
+ * members never remove one that renews its session. Create it with {@link Leasehold.group}.
  */
 export class Group {
   readonly name: string;

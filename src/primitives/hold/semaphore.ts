@@ -12,12 +12,15 @@ import { tryHold, untilHeld } from './until-held.ts';
 /**
  * A number of permits that all processes share. The calls of one process get them in order, and processes take turns.
  * Small requests do not overtake a large one. Create it with {@link Leasehold.semaphore}. See `docs/guides/locks.md#order`.
+ *
+ * A released permit can pass to a waiting call of the same process without a request. Other calls need writes to the
+ * Lease, of which one semaphore serves about a hundred a second.
  */
 export class Semaphore {
   readonly name: string;
   /**
    * The total number of permits, as passed to `semaphore()`. A grant must also fit the numbers of all current
-   * holders.
+   * holders. A waiting call keeps its number, even if a later `semaphore()` states another one.
    */
   readonly permits: number;
   readonly #resize: (permits: number) => Promise<void>;

@@ -41,6 +41,9 @@ type Cell = StateCell<number, CounterOperation, CounterResult>;
 /**
  * An integer that all processes share. The value starts at 0, and persists after the processes exit. Create the counter
  * with `Leasehold.counter`.
+ *
+ * Its Lease never expires, because a late process must still find the number. To correct the counter by hand, edit
+ * `value` in the annotation `leasehold.dev/state`.
  */
 export class Counter {
   readonly name: string;

@@ -138,7 +138,10 @@ CALL leasehold_after_install();
 DROP PROCEDURE leasehold_after_install;
 `;
 
-/** Generates the fencing script for MySQL 8.0.29 and later, and MariaDB. */
+/**
+ * Generates the fencing script for MySQL 8.0.29 and later, and MariaDB. Unlike the script for PostgreSQL, it sets no
+ * idle timeout against frozen holders, because that setting would outlast the transaction.
+ */
 export function mysqlFence(fenced?: FencedTable): string {
   if (!fenced) return MYSQL;
   const table = fenced.path.join('.');
