@@ -50,7 +50,10 @@ function findInherited(): Inherited[] {
   });
 }
 
-/** Whether an agent or the debugger has run before leasehold, and may have opened descriptors of its own. */
+/**
+ * Whether an agent or the debugger has run before leasehold, and may have opened descriptors of its own. The command
+ * may then get only the descriptors that the parent of leasehold has open too.
+ */
 function hasPreload(): boolean {
   const options = [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' ');
   return /(?:^|\s)(?:-r\s|--(?:require|import|inspect|(?:experimental-)?loader))/.test(options);

@@ -22,7 +22,8 @@ type Send = <T>(request: KubeRequest, onOvertaken?: () => void) => Promise<Outco
 
 /**
  * Sends a request a second time if it seems lost. The first request stays open, because it may only be slow. As in
- * gRPC's retry throttling, a token bucket limits the needless hedges to a tenth of the responses.
+ * gRPC's retry throttling, a token bucket limits the needless hedges to a tenth of the responses. Probes and
+ * renewals hedge by themselves and need no token, because their rate does not grow with the calls.
  */
 export class Hedger {
   readonly #send: Send;

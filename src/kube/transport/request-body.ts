@@ -1,6 +1,9 @@
 export const JSON_PATCH = 'application/json-patch+json';
 
-/** Serializes a value with the escapes of Go's `encoding/json`, as the API server does. */
+/**
+ * Serializes a value with the escapes of Go's `encoding/json`, as the API server does. The `test` of a JSON patch needs
+ * them, because the API server compares strings in their JSON encoding.
+ */
 export function goJson(value: unknown): string {
   return JSON.stringify(value).replaceAll(
     /[<>&\u2028\u2029]/g,

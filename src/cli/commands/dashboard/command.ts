@@ -18,6 +18,8 @@ It needs nothing installed in the cluster and uses your permissions: list and
 watch on leases to view, and those of each command to repair. It listens only on
 127.0.0.1, and rejects requests without the secret in the URL that it prints. Do
 not share that URL: anyone on this machine who has it can act as you.
+Colleagues who run their own dashboard with the same --port can open your link
+to a lock, election or job.
 
 Examples
   leasehold dashboard

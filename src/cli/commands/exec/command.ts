@@ -70,7 +70,8 @@ When leasehold gets a signal
   group when it has exited, so Terraform can stop its own providers. The group
   of a shell gets it at once. On Linux, leasehold keeps the lock for the
   processes that handle that SIGTERM, and kills them after --cleanup-timeout.
-  A second signal ends this wait.
+  A second signal ends this wait. For a wrapper that handles SIGTERM without
+  passing it on, use '--forward-to group'.
 
 When the lock is lost
   The lock is lost if renewals fail for 80% of the TTL, or if somebody deletes
@@ -107,6 +108,10 @@ In a terminal
   the command controls the terminal, including Ctrl-C and Ctrl-Z, if stdin and
   stdout are a terminal and /bin/sh supports job control. A suspended leasehold
   does not renew, so the command is killed before the TTL ends.
+  The command gets no terminal if more than four of the descriptors 3 to 9 are
+  open, or with neither /proc nor a working ps. If leasehold gets SIGSTOP, the
+  command's exit can end your shell. After SIGKILL, that happens only if the
+  command exits before the watchdog has reacted.
 
 Examples
   leasehold exec migrations -- npm run migrate
