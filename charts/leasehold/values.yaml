@@ -224,7 +224,7 @@ networkPolicy:
 
 flowControl:
   # Gives the Lease requests of ServiceAccounts two API Priority and Fairness levels, so that other load does not
-  # delay renewals and handovers: `docs/operations/production.md#sizing`.
+  # delay renewals and handovers: `docs/operations/production.md#a-busy-api-server`.
   enabled: false
   # Concurrency shares of each of these levels. By default, all other levels together have about 250.
   concurrencyShares: 20
