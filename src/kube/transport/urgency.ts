@@ -60,7 +60,7 @@ export class Urgency {
 /** A call that does not wait, such as a try or the run of a job. */
 export const DUE_AT_ONCE: CallLimits = { dueAt: -Infinity };
 
-export const IMMEDIATE: Urgency = Urgency.of(DUE_AT_ONCE);
+export const IMMEDIATE = Urgency.of(DUE_AT_ONCE);
 /** A caller without a deadline, whose signal may abort at any time. */
-export const ABORTABLE: Urgency = Urgency.of({});
-export const UNLIMITED: Urgency = Urgency.of({ isUnlimited: true });
+export const ABORTABLE = Urgency.of({});
+export const UNLIMITED = Urgency.of({ isUnlimited: true });
