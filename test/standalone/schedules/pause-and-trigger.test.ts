@@ -8,6 +8,7 @@ import {
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
 import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
+import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
 import { MINUTE, must, on, rejection, sleep } from '../support/world/helpers.ts';
@@ -184,6 +185,30 @@ describe('a manually triggered job', () => {
       await time.advance(5_000);
       expect(crew.done.map(({ by }) => by)).toEqual(['b']);
     }
+  });
+});
+
+describe('a start that is rolled back', () => {
+  it.each<[string, (b: VirtualProcess) => Promise<unknown>]>([
+    ['a pause', (b) => jobOf(b, HOURLY).pause()],
+    [
+      'a new schedule',
+      (b) => Promise.resolve(void jobOf(b, { ...HOURLY, cron: '30 * * * *' }).run(() => undefined)),
+    ],
+  ])('leaves its tick listed as unfinished after %s, which skips that tick', async (_, act) => {
+    const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
+    const tick = '2026-01-01T01:00:00.000Z';
+    world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 3_000 });
+    await time.advance(Date.parse(tick) - wallTimeOf(time) + 1_500);
+    const b = world.process('b');
+    await time.settled(act(b));
+    await time.advance(100);
+    await time.settled(a.close());
+    await time.settled(jobOf(b, HOURLY).resume());
+    await time.advance(MINUTE);
+    expect(crew.done).toEqual([]);
+    const { unfinishedTicks } = await time.settled(jobOf(b, HOURLY).status());
+    expect(unfinishedTicks).toEqual([{ tick, outcome: 'stopped' }]);
   });
 });
 

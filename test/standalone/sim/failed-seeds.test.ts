@@ -15,6 +15,7 @@ const FAILED_SEEDS = [
   { seed: 100067, scenario: 'outages', rule: 'overdue requests share a timer' },
   { seed: 71, scenario: 'servers', rule: 'a slow response delays the detection of an outage' },
   { seed: 101815, scenario: 'permits', rule: 'one read for each call is not a hot loop' },
+  { seed: 100082, scenario: 'tick-fates', rule: 'a rollback after a pause keeps its tick listed' },
 ];
 
 for (const { seed, scenario, rule } of FAILED_SEEDS) {
