@@ -71,7 +71,9 @@ export class Terminal implements Disposable {
     };
     const script = ['script', '-qefc', `exec ${user}`, '/dev/null'];
     const hide = hidesProcfs ? 'mount -t tmpfs none /proc && ' : '';
-    const mount = `mount --bind "$(command -v "$0")" /bin/sh && ${hide}exec "$@"`;
+    // The mount follows the link /bin/sh, and so also replaces its target, such as dash. A copy keeps that shell in the PATH.
+    const keep = 'cp "$(realpath /bin/sh)" "$HOME"';
+    const mount = `${keep} && mount --bind "$(command -v "$0")" /bin/sh && ${hide}exec "$@"`;
     const [command = '', ...words] =
       system === undefined ? script : ['unshare', '-rm', 'bash', '-c', mount, system, ...script];
     this.#program = Program.spawn(command, words, environment);
