@@ -61,9 +61,11 @@ export const schedules: Rules = {
   'run-without-end': {
     rule: 'and until `sentAt` + `atMost`',
     without: 'Work continues after `atMost`, when others count the run as over.',
-    file: 'src/primitives/schedule/live-run.ts',
-    find: 'begun.sentAt + begun.run.atMost',
-    replace: 'begun.sentAt + 10 * begun.run.atMost',
+    edits: ['live-run', 'run-deadline'].map((module) => ({
+      file: `src/primitives/schedule/${module}.ts`,
+      find: 'begun.sentAt + begun.run.atMost',
+      replace: 'begun.sentAt + 10 * begun.run.atMost',
+    })),
     shownBy: { scenario: 'jobs', seeds: [1, 80], breaks: ['overlap'] },
   },
   'run-counts-from-its-answer': {
