@@ -27,6 +27,10 @@ export const BREAKS: readonly Break[] = [
     compare: [
       { programs: /rejects on its signal/, facts: /(\(ms\)|emits (close-waits|expired)) falls$/ },
       {
+        programs: /^@LeaderOnly with @Locked ignores its signal, without its session, short-lived$/,
+        facts: /\(ms\) falls$/,
+      },
+      {
         programs: /^generated callers .* of (election|job|shards)\.run.*with close/,
         facts: ALL_BUT_VIOLATIONS,
       },
@@ -38,6 +42,15 @@ export const BREAKS: readonly Break[] = [
       {
         programs: /^@Locked in an expiring @Locked rejects on its signal/,
         facts: /emits released, first at \(ms\) rises$/,
+      },
+      // In these samples, a reentrant call rejects after the enclosing callback's signal has aborted.
+      {
+        programs: /^generated callers (9|14|15|55|58|82|93|99) of (lock|write|lockAll)\.run/,
+        facts: ALL_BUT_VIOLATIONS,
+      },
+      {
+        programs: /^generated callers (56|81) of lockAll\.run/,
+        facts: /^rival-b (emits waiting|sends (WATCH|PATCH) invoices).* rises$/,
       },
       // Each lock of the call counts its own delay.
       {

@@ -203,3 +203,26 @@ test.each(Object.entries(RUNS))(
     expect(types.filter((type) => /close-waits|work-stuck|exiting/.test(type))).toEqual([]);
   },
 );
+
+test('a lock whose work has ended does not expire during its crash delay', async () => {
+  const limited: Run = (client, work) => client.lock('x').run(work, { atMost: '3s' });
+  const { holder, secondsAfter } = await contest(limited, rejects);
+  void holder.leasehold.close();
+  expect(await secondsAfter()).toBe(3);
+  const types = holder.events.map(({ type }) => type);
+  expect(types.filter((type) => /^(expired|released)$/.test(type))).toEqual(['released']);
+});
+
+test('after a pause that outlasts atMost and the TTL, run() reports the lost session and rejects at once', async () => {
+  const holder = cluster.process('holder');
+  const work: Work = ({ signal }) => holder.sleep(100).then(() => signal.throwIfAborted());
+  const running = holder.leasehold.lock('x').run(work, { atMost: '2s' });
+  await cluster.advance(0);
+  holder.pause();
+  await cluster.advance('28s');
+  const resumedAt = cluster.now;
+  holder.resume();
+  await expect(cluster.settled(running)).rejects.toMatchObject({ code: 'EXPIRED' });
+  expect(cluster.now).toBe(resumedAt);
+  expect(holder.events).toContainEqual(expect.objectContaining({ type: 'session-lost' }));
+});
