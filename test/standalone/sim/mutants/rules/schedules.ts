@@ -61,11 +61,16 @@ export const schedules: Rules = {
   'run-without-end': {
     rule: 'and until `sentAt` + `atMost`',
     without: 'Work continues after `atMost`, when others count the run as over.',
-    edits: ['live-run', 'run-deadline'].map((module) => ({
-      file: `src/primitives/schedule/${module}.ts`,
-      find: 'begun.sentAt + begun.run.atMost',
-      replace: 'begun.sentAt + 10 * begun.run.atMost',
-    })),
+    file: 'src/primitives/schedule/live-run.ts',
+    find: 'begun.sentAt + begun.run.atMost',
+    replace: 'begun.sentAt + 10 * begun.run.atMost',
+    also: [
+      {
+        file: 'src/primitives/schedule/run-deadline.ts',
+        find: 'begun.sentAt + begun.run.atMost',
+        replace: 'begun.sentAt + 10 * begun.run.atMost',
+      },
+    ],
     shownBy: { scenario: 'jobs', seeds: [1, 80], breaks: ['overlap'] },
   },
   'run-counts-from-its-answer': {
