@@ -5,7 +5,7 @@
 #                --build-arg BASE_IMAGE=gcr.io/distroless/cc-debian13@sha256:... \
 #                --build-arg TINI_VERSION=0.19.0-3+b8 .
 # All else is in package-lock.json.
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
+ARG NODE_IMAGE=docker.io/library/node:26-trixie-slim
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot
 # All commands run in this image, on the builder's own architecture. So other architectures need no emulation.
 ARG BUILD_IMAGE=${NODE_IMAGE}
@@ -37,9 +37,10 @@ WORKDIR /packages
 RUN architecture=${TARGETARCH:-$(dpkg --print-architecture)} \
  && dpkg --add-architecture "$architecture" \
  && apt-get update \
- && apt-get download "coreutils:$architecture" "tini:$architecture${TINI_VERSION:+=$TINI_VERSION}" \
+ && apt-get download "coreutils:$architecture" "libatomic1:$architecture" \
+      "tini:$architecture${TINI_VERSION:+=$TINI_VERSION}" \
  && mkdir status.d \
- && for name in coreutils tini; do \
+ && for name in coreutils libatomic1 tini; do \
       dpkg --extract "$name"_*.deb . && dpkg --field "$name"_*.deb > "status.d/$name" || exit; \
     done
 COPY --from=node /usr/local/bin/node node
@@ -56,6 +57,8 @@ RUN mkdir /app/node_modules/.bin \
 
 FROM --platform=$IMAGE_PLATFORM ${BASE_IMAGE}
 COPY --from=node /usr/local/bin/node /usr/local/bin/node
+# Node needs libatomic, which distroless lacks. Its licence is that of libgcc, which the base has.
+COPY --from=application /packages/usr/lib /usr/lib
 # Process 1: Node does not reap orphans. And env, as that is what scripts of npm begin with.
 COPY --from=application /packages/usr/bin/tini-static /usr/local/bin/tini
 COPY --from=application /packages/usr/bin/env /usr/bin/env

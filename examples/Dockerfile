@@ -2,7 +2,7 @@
 #   docker build -t registry.example.com/leasehold .
 #   docker build -t registry.example.com/leasehold-examples \
 #     --build-arg LEASEHOLD_IMAGE=registry.example.com/leasehold examples
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
+ARG NODE_IMAGE=docker.io/library/node:26-trixie-slim
 ARG LEASEHOLD_IMAGE
 
 FROM ${NODE_IMAGE} AS packages

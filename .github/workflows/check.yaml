@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       - uses: anchore/scan-action@v7
         with: { sbom: dist/sbom.cdx.json, severity-cutoff: medium, output-format: table }

@@ -18,7 +18,7 @@ jobs:
         # The upgrade test builds the last release.
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v5
       # The suite reuses the cluster of this name.
       - uses: helm/kind-action@v1

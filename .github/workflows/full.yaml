@@ -51,7 +51,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, package-manager-cache: false }
+        with: { node-version: 26, package-manager-cache: false }
       - uses: actions/download-artifact@v8
         with: { pattern: 'ledger-*', path: ledgers }
       - run: npm run test:ledger -- ledgers/*/ledger

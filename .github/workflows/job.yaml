@@ -17,9 +17,10 @@ jobs:
         # The compatibility tests build the last release.
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, package-manager-cache: false }
+        with: { node-version: 26, package-manager-cache: false }
       - uses: actions/setup-go@v6
-        with: { go-version-file: harness/cluster/go.mod, cache: false }
+        with: { go-version-file: clients/go/go.mod, cache: false }
+      - uses: ./.github/actions/setup-languages
       - uses: mamba-org/setup-micromamba@v3
       # Pushes to main fill the cache for pull requests. The full tier, and so a release, builds everything itself.
       - if: inputs.job == ''

@@ -23,9 +23,8 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, package-manager-cache: false }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17 }
+        with: { node-version: 26, package-manager-cache: false }
+      - uses: ./.github/actions/setup-languages
       - uses: azure/setup-helm@v5
       - name: Compare the tag with package.json
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"

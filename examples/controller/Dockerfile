@@ -1,4 +1,4 @@
-ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
+ARG NODE_IMAGE=docker.io/library/node:26-trixie-slim
 FROM ${NODE_IMAGE}
 # Node does not reap orphans, so tini is process 1.
 RUN apt-get update && apt-get install --yes --no-install-recommends tini && rm -rf /var/lib/apt/lists/*

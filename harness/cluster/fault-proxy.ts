@@ -163,7 +163,7 @@ class Direction {
 
   constructor(source: Socket, sink: Socket) {
     this.#sink = sink;
-    source.on('data', (bytes) => this.#push(bytes));
+    source.on('data', (bytes: Buffer) => this.#push(bytes));
     source.on('end', () => this.#push(undefined));
     source.on('error', () => this.#push(undefined));
     source.on('close', () => this.#push(undefined));

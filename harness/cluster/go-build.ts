@@ -60,7 +60,7 @@ async function runGo(build: GoBuild, output: string): Promise<void> {
   } catch (cause) {
     throw new ClusterUnavailableError(
       `${build.package} is missing and cannot be built: the Go toolchain does not start. ` +
-        'Install Go 1.26 or later, or point KUBEBUILDER_ASSETS at a directory with ' +
+        'Install Go 1.27 or later, or point KUBEBUILDER_ASSETS at a directory with ' +
         'kube-apiserver and etcd.',
       { cause },
     );

@@ -76,7 +76,7 @@ export class PortForwarding {
       return;
     }
     const pod = connect(port, '127.0.0.1');
-    pod.on('data', (bytes) => send(client, DATA, bytes));
+    pod.on('data', (bytes: Buffer) => send(client, DATA, bytes));
     pod.on('error', () => client.close());
     pod.on('close', () => client.close());
     client.on('message', (message: Buffer) => pod.write(message.subarray(1)));

@@ -7,7 +7,7 @@ import { runCommand } from '../node/command.ts';
 import { findProgram, missingPackages } from '../node/packages.ts';
 import { type Architecture, type Builder, BUILDER_PLATFORM, HOST_ARCHITECTURE } from './builder.ts';
 
-export const localNodeImage = 'localhost/leasehold-base/node:24-trixie';
+export const localNodeImage = 'localhost/leasehold-base/node:26-trixie';
 
 /**
  * Builds substitutes for the Dockerfile's base images, from Debian packages and this machine's Node.js. Do not publish

@@ -2,6 +2,7 @@
 # debootstrap, and the Node and the npm of this machine.
 FROM scratch
 ADD debian.tar /
+RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1 && apt-get clean
 COPY node /usr/local/bin/node
 COPY npm /usr/local/lib/node_modules/npm
 COPY authorities.crt /etc/ssl/certs/ca-certificates.crt

@@ -9,8 +9,8 @@ export const VERSION = '0.13.0';
  */
 export const COMMIT = process.env.LEASEHOLD_BUILD_COMMIT || undefined;
 
-/** The oldest supported Node version, as major and minor number. It must match `engines` in package.json. */
-export const MIN_NODE_VERSION = [22, 19] as const;
+/** The oldest supported major version of Node. It must match `engines` in package.json. */
+export const MIN_NODE_VERSION = 26;
 
 /**
  * Throws if the JavaScript runtime is too old. Tests for a feature instead of a version number, because Bun and Deno
@@ -18,6 +18,6 @@ export const MIN_NODE_VERSION = [22, 19] as const;
  */
 export function checkRuntime(): void {
   if ('withResolvers' in Promise) return;
-  const message = `Node ${MIN_NODE_VERSION.join('.')} or later is needed, and this is ${process.version}`;
+  const message = `Node ${String(MIN_NODE_VERSION)} or later is needed, and this is ${process.version}`;
   throw new LeaseholdError('CONFIGURATION', message);
 }

@@ -67,8 +67,7 @@ export function exitCodeOf(child: ChildProcess, command: string): Promise<number
   return new Promise((resolve) => {
     // `error` is also emitted when a signal cannot be sent to a running command. Ignore that case.
     child.on('error', (error: NodeJS.ErrnoException) => {
-      // On Windows, cross-spawn reports a missing command as ENOENT instead of the `exit` of cmd.exe.
-      if (child.pid !== undefined && error.code !== 'ENOENT') return;
+      if (child.pid !== undefined) return;
       resolve(notStarted(command, error));
     });
     // Wait for `exit` instead of `close`. The command's child processes may keep stdout or stderr open, which would

@@ -43,8 +43,7 @@ export function reasonOf({ reason }: { readonly reason: unknown }): Error {
  * Returns a signal that aborts when any of the given signals aborts. Call `unlink()` to detach the result from the
  * given signals. The result's listeners run in the caller's async context; see `TaskTracker`.
  *
- * Use this instead of `AbortSignal.any()`, which can leak memory. In Node 24, the leak occurs if an input is itself a
- * combined signal that includes a timeout.
+ * Use this instead of `AbortSignal.any()`, which only the garbage collector can detach from its inputs.
  */
 export function linked(given: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;

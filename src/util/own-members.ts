@@ -20,7 +20,7 @@ export function ownMembers<T extends object>(
     for (const [key, descriptor] of getters) Object.defineProperty(instance, key, descriptor);
     for (const key of methods) {
       const method = prototype[key] as (...args: unknown[]) => unknown;
-      // Node 24 rejects the result of `bind()` as the dispose method of `await using`.
+      // Some versions of V8 reject the result of `bind()` as the dispose method of `await using`.
       instance[key] = ((...args: unknown[]) => method.apply(instance, args)) as T[keyof T];
     }
   };

@@ -20,6 +20,7 @@ const ALL_BUT_VIOLATIONS = /^(?!violations)/;
 
 export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.12.0.' },
+  { step: 'Upgrade your language first.' },
 
   // The crash delay and the exit
   {

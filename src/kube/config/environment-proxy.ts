@@ -4,8 +4,7 @@ import { parseProxy, type Proxy } from './proxy.ts';
 
 /**
  * Finds the proxy for a server in `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. It follows the rules of Go's `net/http`,
- * like kubectl and other clients in Go. Invalid addresses are ignored. Node's `proxyEnv` has different rules, and Node
- * 22.19 lacks it.
+ * like kubectl and other clients in Go. Invalid addresses are ignored. Node's `proxyEnv` has different rules.
  */
 export function environmentProxy(env: NodeJS.ProcessEnv, server: string): Proxy | undefined {
   const { protocol, hostname, port } = new URL(server);

@@ -4,7 +4,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
 // On Windows, kubectl also starts plugins that are batch files. Node's own `spawn` cannot.
-import crossSpawn from 'cross-spawn';
+import { spawn } from 'cross-spawn';
 import type { Clock } from '../../util/clock.ts';
 import type { ObtainedCredentials, CredentialSource } from './credentials.ts';
 import { pem, flag, isFields, configError, text, texts, type Fields } from './kubeconfig-fields.ts';
@@ -55,7 +55,7 @@ export function execPlugin(
     async obtain() {
       const file = process.platform === 'win32' ? lookUpOnWindows(command, env) : command;
       if (file === undefined) throw notFound(' in the PATH; the working directory is not searched');
-      const plugin = crossSpawn.spawn(file, texts(exec.args), {
+      const plugin = spawn(file, texts(exec.args), {
         env,
         stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
       });

@@ -292,4 +292,4 @@ while (left.length > 0 && performance.now() < deadline) {
   left = leftOver();
 }
 sendToParent({ type: 'end', counts, events, warnings, left, unwritten });
-process.disconnect();
+process.disconnect?.();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { expectNoCrash, forAll } from '../fuzz/budget.ts';
 import { FAULTS, harmTo, KINDS, type Program } from './nested-programs.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { lockDelaySeconds } from '../../../src/protocol/lock-delay.ts';
 import { limitOf, milliseconds, ttlSeconds } from '../../../src/util/duration.ts';

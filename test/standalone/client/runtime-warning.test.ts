@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { MIN_VERSIONS, runtimeWarning } from '../../../src/client/runtime.ts';
 
 test.each([
-  { node: '22.19.0' },
+  { node: '26.0.0' },
   { bun: MIN_VERSIONS.bun },
   { deno: MIN_VERSIONS.deno },
   { deno: '2.10.0+1a2b3c4' },

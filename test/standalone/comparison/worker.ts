@@ -21,13 +21,13 @@ process.on('warning', ({ message }) => (warnings[`warns "${genericName(message)}
 let unhandledRejections = 0;
 process.on('unhandledRejection', () => (unhandledRejections += 1));
 
-function list(isFull: boolean): string[] {
+async function list(isFull: boolean): Promise<string[]> {
   const all = [
     // The garbage collections are quick while the heap is small.
     ...memory(),
     ...calls(isFull),
     ...teardowns(),
-    ...generatedCallers(build, isFull ? 100 : 8),
+    ...(await Array.fromAsync(generatedCallers(build, isFull ? 100 : 8))),
     ...survival(isFull),
     ...transport(isFull),
     ...methods(),

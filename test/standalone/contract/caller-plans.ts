@@ -1,5 +1,5 @@
 /** Generates the programs that `callers.ts` runs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export type CallerFault = 'outage' | 'stall' | 'session deletion' | 'close';
 

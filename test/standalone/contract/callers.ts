@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { seeded } from '../../../harness/util/random.ts';
 import { TestCluster } from '../../../src/testing/index.ts';

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sum } from '../../../harness/util/statistics.ts';
 import { forAll } from '../fuzz/budget.ts';

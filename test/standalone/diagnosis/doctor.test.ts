@@ -44,10 +44,10 @@ function containing(part: string): string {
 }
 
 it('doctor rejects an unsupported Node version', () => {
-  expect(checkProgram('24.1.0').level).toBe('good');
-  expect(checkProgram('22.19.0').level).toBe('good');
-  expect(checkProgram('22.18.9')).toMatchObject({ level: 'bad' });
-  expect(checkProgram('20.20.0').remedy).toContain('22.19');
+  expect(checkProgram('28.1.0').level).toBe('good');
+  expect(checkProgram('26.0.0').level).toBe('good');
+  expect(checkProgram('25.9.0')).toMatchObject({ level: 'bad' });
+  expect(checkProgram('24.24.0').remedy).toContain('Node 26');
 });
 
 describe('the API server check', () => {

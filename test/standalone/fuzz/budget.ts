@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect } from 'vitest';
 
 /**
@@ -22,7 +22,10 @@ export async function forAll<Given extends [unknown, ...unknown[]]>(
   given: Arbitraries<Given>,
   check: (...given: Given) => Promise<void> | void,
 ): Promise<void> {
-  const property = fc.asyncProperty<Given>(...given, async (...drawn) => check(...drawn));
+  // fast-check appends a context to the values.
+  const property = fc.property<Given>(...given, (...drawn) =>
+    check(...(drawn.slice(0, -1) as Given)),
+  );
   // eslint-disable-next-line no-restricted-syntax -- All other tests check properties through this call.
   await fc.assert(property, cases(count));
 }

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { checkLeases } from '../../../src/admin/commands/doctor/check-leases.ts';
 import { checkStuck } from '../../../src/admin/commands/doctor/check-stuck.ts';

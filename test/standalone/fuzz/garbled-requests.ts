@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseResponse } from '../../../src/kube/transport/response.ts';
 import { asLease } from '../../../src/kube/lease/lease-shape.ts';
 import { LineSplitter } from '../../../src/kube/transport/line-splitter.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A corruption of a text. `at` is a relative position: 0 is the start, 1 the end. */
 export type Mangling =

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { leaderLabelValue, leaseName, sessionPrefix } from '../../../src/protocol/lease-name.ts';
 import { forAll } from './budget.ts';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonListLines } from '../../../src/cli-runtime/output/json.ts';
 import { tableLines, type Column } from '../../../src/cli-runtime/output/table.ts';

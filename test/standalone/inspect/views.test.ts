@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { candidateFields, candidatesOf } from '../../../src/protocol/candidates.ts';
 import { withPublished } from '../../../src/protocol/election-lease.ts';

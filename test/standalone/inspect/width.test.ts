@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { changeLine } from '../../../src/admin/commands/watch/change-line.ts';
 import { description } from '../../../src/admin/commands/describe/description.ts';

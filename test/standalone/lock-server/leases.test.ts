@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/lock-server/server/address.ts';
 import { formatClients, parseClients } from '../../../src/lock-server/server/recovery-state.ts';

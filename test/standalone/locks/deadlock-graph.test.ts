@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WaitGraph, type ContendedLock, type SessionWait } from '../../../src/protocol/deadlock.ts';
 import { parseEntry, type Entry } from '../../../src/protocol/entry.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Notice } from '../../../src/kube/kubernetes-events.ts';
 import { EventSeries } from '../../../src/operator/events/event-series.ts';

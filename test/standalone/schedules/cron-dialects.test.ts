@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { foreignCron, hasAmbiguousWeekdays } from '../../../src/protocol/cron-dialects.ts';
 import { ticksOf } from '../../../src/protocol/ticks.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, maxPerMember } from '../../../src/primitives/shards/assign.ts';
 import { forAll } from '../fuzz/budget.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { attemptId, formatEntry, type Entry } from '../../../src/protocol/entry.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';

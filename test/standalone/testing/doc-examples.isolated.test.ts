@@ -8,8 +8,7 @@ import { TestCluster } from '../../../src/testing/index.ts';
 const IMPORTS = { expect, test, TestCluster };
 
 describe.each(['first.crash()', 'worker.sleep'])('the example of the guide with %s', (text) => {
-  // Node 22 cannot compile `await using`. A cluster in virtual time leaves nothing running without it.
-  const block = codeBlockWith('docs/guides/testing.md', text).replaceAll('await using', 'const');
+  const block = codeBlockWith('docs/guides/testing.md', text);
   const code = stripTypeScriptTypes(block).replaceAll(/^import .*$/gm, '');
   Reflect.apply(compileFunction(code, Object.keys(IMPORTS)), undefined, Object.values(IMPORTS));
 });

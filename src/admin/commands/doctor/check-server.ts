@@ -154,17 +154,13 @@ function unauthenticated(outcome: Refused | Unknown): Finding {
 }
 
 export function checkProgram(nodeVersion: string): Finding {
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
-  const [oldestMajor, oldestMinor] = MIN_NODE_VERSION;
-  const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
   const base = {
     check: 'program',
     message: `leasehold ${buildText(BUILD)} on Node ${nodeVersion}`,
     data: { version: BUILD.version, commit: BUILD.commit ?? null, node: nodeVersion },
   };
-  if (!isOld) return { ...base, level: 'good' };
-  const remedy = `use Node ${String(oldestMajor)}.${String(oldestMinor)} or later`;
-  return { ...base, level: 'bad', remedy };
+  if (Number.parseInt(nodeVersion) >= MIN_NODE_VERSION) return { ...base, level: 'good' };
+  return { ...base, level: 'bad', remedy: `use Node ${String(MIN_NODE_VERSION)} or later` };
 }
 
 export function checkConfiguration(

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 // On Windows, Node's own `spawn` cannot start a batch file, such as `npm.cmd`.
-import spawn from 'cross-spawn';
+import { spawn } from 'cross-spawn';
 import { notStarted } from '../../../cli-runtime/exit-code-of.ts';
 import { exitCodeOf, forwardSignals } from '../../../supervisor/application.ts';
 

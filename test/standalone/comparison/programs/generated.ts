@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { callbackApis } from '../../contract/callback-apis.ts';
 import { plans, type Plan } from '../../contract/caller-plans.ts';
 import { Scenario, type Connect } from '../../contract/caller-scenario.ts';
@@ -8,7 +8,7 @@ import { inTestCluster, type Program } from '../stage.ts';
 import { startNest } from './nest.ts';
 
 /** The generated callers of the contract tests, for each API that takes a callback. */
-export function* generatedCallers(build: Build, count: number): Iterable<Program> {
+export async function* generatedCallers(build: Build, count: number): AsyncIterable<Program> {
   const locked: Connect = async (client) => {
     const service = await startNest(build, client, { run: [build.nest.Locked('x')] });
     return { run: (callback) => service.run(() => callback(build.nest.currentHold())) };
@@ -17,7 +17,10 @@ export function* generatedCallers(build: Build, count: number): Iterable<Program
   apis.push(['@Locked', locked, {}]);
   for (const [api, connect, traits] of apis) {
     const plan = plans(traits.isReentrant ?? false);
-    const samples = fc.sample(fc.tuple(plan, plan, fc.boolean()), { seed: 1, numRuns: count });
+    const samples = await fc.sample(fc.tuple(plan, plan, fc.boolean()), {
+      seed: 1,
+      numRuns: count,
+    });
     for (const [index, sample] of samples.entries()) {
       yield inTestCluster(
         `generated callers ${String(index)} of ${api}${featuresOf(sample)}`,
