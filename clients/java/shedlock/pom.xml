@@ -13,6 +13,10 @@
 
   <properties>
     <module.name>dev.leasehold.shedlock</module.name>
+    <!-- harness/clients/java/check.sh overrides these, to also run the tests with ShedLock 6. -->
+    <shedlock.version>7.12.0</shedlock.version>
+    <spring.version>7.1.1</spring.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
 
   <dependencies>
@@ -25,33 +29,40 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>6.10.0</version>
+      <version>${shedlock.version}</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-spring</artifactId>
-      <version>6.10.0</version>
+      <version>${shedlock.version}</version>
       <scope>test</scope>
     </dependency>
     <!-- Used only if the application has it. -->
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-tx</artifactId>
-      <version>6.2.10</version>
+      <version>${spring.version}</version>
       <scope>provided</scope>
       <optional>true</optional>
+    </dependency>
+    <!-- Replaces the older version that shedlock-spring brings. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-context</artifactId>
+      <version>${spring.version}</version>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-jdbc</artifactId>
-      <version>3.5.5</version>
+      <version>${spring-boot.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>
-      <version>2.3.232</version>
+      <version>2.6.260</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

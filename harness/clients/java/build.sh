@@ -7,7 +7,7 @@ source "$(dirname "$0")/maven.sh"
 maven install -Dmaven.test.skip --projects core --also-make
 mkdir "$out/lib"
 cp "$copy"/core/target/leasehold-*[0-9].jar "$out/lib/leasehold.jar"
-javac -J-XX:TieredStopAtLevel=1 --release 17 -Xlint:all -Werror \
+javac -J-XX:TieredStopAtLevel=1 --release 25 -Xlint:all -Werror \
   -cp "$out/lib/leasehold.jar" -d "$out/classes" "$here"/*.java
 
 cat >"$out/driver" <<'END'

@@ -3,11 +3,8 @@
 set -euo pipefail
 source "$(dirname "$0")/maven.sh"
 
-# The test of virtual threads needs a JVM 21 or later, and is skipped without one.
-if [ -z "${JAVA_21_HOME:-}" ]; then
-  for release in /usr/lib/jvm/*/release; do
-    if grep -qsE '^JAVA_VERSION="(2[1-9]|[3-9][0-9])' "$release"; then export JAVA_21_HOME=${release%/release}; fi
-  done
-fi
-
 maven test
+
+# The README also supports ShedLock 6. Run the provider's classes, as compiled above, with it and its Spring Boot.
+maven test -Dmaven.main.skip -Dtest='dev/leasehold/shedlock/*Test' -Dsurefire.failIfNoSpecifiedTests=false \
+  -Dshedlock.version=6.10.0 -Dspring.version=6.2.19 -Dspring-boot.version=3.5.16
