@@ -11,8 +11,7 @@ import java.util.concurrent.Executors;
 /** Does all that could close the process connection, and then stays alive in a shutdown hook. */
 final class Survivor {
     public static void main(String[] arguments) throws Exception {
-        String factory = Runtime.version().feature() >= 21 ? "newVirtualThreadPerTaskExecutor" : "newCachedThreadPool";
-        var executor = (ExecutorService) Executors.class.getMethod(factory).invoke(null);
+        ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
         executor.submit(Survivor::lockInDiscardedClassLoader).get();
         executor.shutdownNow();
         Thread.getAllStackTraces().keySet().forEach(Thread::interrupt);

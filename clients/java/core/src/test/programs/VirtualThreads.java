@@ -12,8 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** Uses locks from virtual threads. With one carrier, it hangs if a waiter pins its thread. */
 final class VirtualThreads {
     public static void main(String[] arguments) throws Exception {
-        // Reflection lets Java 17 compile this.
-        var executor = (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+        ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
         DistributedLock lock = new FakeLeasehold().client().lock("x");
         AtomicInteger counter = new AtomicInteger();

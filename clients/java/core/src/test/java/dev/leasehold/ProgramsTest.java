@@ -3,7 +3,6 @@ package dev.leasehold;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import java.io.File;
@@ -26,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the programs in src/test/programs, each in a JVM whose shared threads it can occupy. */
 class ProgramsTest {
-    private static final String JAVA_HOME = System.getProperty("java.home");
+    private static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
     @TempDir
     private static Path classes;
@@ -43,14 +42,14 @@ class ProgramsTest {
     @Test
     void renewalsAndLossesDoNotNeedTheSharedThreadsOfTheJdk() throws Exception {
         try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
-            assertEquals(List.of("LOST"), run(JAVA_HOME, server, "BusyThreads"));
+            assertEquals(List.of("LOST"), run(server, "BusyThreads"));
         }
     }
 
     @Test
     void aLogHandlerSurvivesAGarbageCollectionBeforeTheFirstWarning() throws Exception {
         try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
-            assertEquals(List.of("logged the loss"), run(JAVA_HOME, server, "LogHandler"));
+            assertEquals(List.of("logged the loss"), run(server, "LogHandler"));
         }
     }
 
@@ -58,7 +57,7 @@ class ProgramsTest {
     void aStuckLeaderHaltsTheJvmDespiteAShutdownHookAndALogHandlerThatHang() throws Exception {
         for (String entry : List.of("start", "lead")) {
             try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
-                assertEquals(List.of("leads"), run(1, JAVA_HOME, server, "StuckLeader", entry));
+                assertEquals(List.of("leads"), run(1, server, "StuckLeader", entry));
                 String errors = Files.readString(classes.resolve("StuckLeader.err"));
                 assertTrue(errors.contains("Halting the JVM: the leader of election stuck"), errors);
             }
@@ -68,7 +67,7 @@ class ProgramsTest {
     @Test
     void aStuckLeaderHaltsNeitherWithTheOptOutNorUnderTheFake() throws Exception {
         try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
-            assertEquals(List.of("survived"), run(JAVA_HOME, server, "ExemptLeaders"));
+            assertEquals(List.of("survived"), run(server, "ExemptLeaders"));
         }
     }
 
@@ -80,61 +79,52 @@ class ProgramsTest {
             if (outcome != null) outcomes.put(exchange.getRequestURI().getPath().split("/")[2], outcome);
             StubServer.grant(exchange, 600);
         })) {
-            run(JAVA_HOME, server, "Shutdown");
+            run(server, "Shutdown");
         }
         assertEquals(Map.of("before", "done", "returns", "done", "throws", "interrupted", "closes", "interrupted"), outcomes);
     }
 
     @Test
     void virtualThreadsShareALockOnOneCarrierAndCannotStarveRenewals() throws Exception {
-        String javaHome = Runtime.version().feature() >= 21 ? JAVA_HOME : System.getenv("JAVA_21_HOME");
-        assumeTrue(javaHome != null, "set JAVA_21_HOME to a JVM 21 or later");
         try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
-            assertEquals(List.of("100 increments", "LOST"), run(javaHome, server, "VirtualThreads"));
+            assertEquals(List.of("100 increments", "LOST"), run(server, "VirtualThreads"));
         }
     }
 
     @Test
     void aDeadHttpClientIsReplaced() throws Exception {
-        String newer = System.getenv().getOrDefault("JAVA_21_HOME", JAVA_HOME);
-        for (String javaHome : Stream.of(JAVA_HOME, newer).distinct().toList()) {
-            Set<String> seen = new HashSet<>();
-            AtomicInteger ignored = new AtomicInteger();
-            try (StubServer server = new StubServer(exchange -> {
-                String path = exchange.getRequestURI().getPath();
-                if (path.equals("/release-requests/ignored")) {
-                    StubServer.respond(exchange, 200, "{\"holders\":" + ignored.getAndSet(0) + "}");
-                } else if (path.equals("/locks/slow") && seen.add(path)) {
-                    ignored.incrementAndGet();
-                } else {
-                    StubServer.grant(exchange, 600);
-                }
-            })) {
-                assertEquals(List.of("valid: true"), run(javaHome, server, "DeadThreads"));
+        Set<String> seen = new HashSet<>();
+        AtomicInteger ignored = new AtomicInteger();
+        try (StubServer server = new StubServer(exchange -> {
+            String path = exchange.getRequestURI().getPath();
+            if (path.equals("/release-requests/ignored")) {
+                StubServer.respond(exchange, 200, "{\"holders\":" + ignored.getAndSet(0) + "}");
+            } else if (path.equals("/locks/slow") && seen.add(path)) {
+                ignored.incrementAndGet();
+            } else {
+                StubServer.grant(exchange, 600);
             }
+        })) {
+            assertEquals(List.of("valid: true"), run(server, "DeadThreads"));
         }
     }
 
     @Test
     void onlyTheEndOfTheProcessClosesItsConnection() throws Exception {
-        String newer = System.getenv().getOrDefault("JAVA_21_HOME", JAVA_HOME);
-        for (String javaHome : Stream.of(JAVA_HOME, newer).distinct().toList()) {
-            try (SocketSidecar sidecar = new SocketSidecar(200)) {
-                String java = Path.of(javaHome, "bin", "java").toString();
-                var builder = new ProcessBuilder(java, "-XX:TieredStopAtLevel=1", "-cp", classes.toString(), "Survivor");
-                builder.environment().put("LEASEHOLD_URL", sidecar.url());
-                Process process = builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
-                try {
-                    assertEquals("shutting down", process.inputReader().readLine());
-                    Socket socket = sidecar.registrations.take().socket();
-                    socket.setSoTimeout(50);
-                    assertThrows(SocketTimeoutException.class, socket.getInputStream()::read);
-                    process.getOutputStream().close();
-                    socket.setSoTimeout(0);
-                    assertEquals(-1, socket.getInputStream().read());
-                } finally {
-                    process.destroyForcibly();
-                }
+        try (SocketSidecar sidecar = new SocketSidecar(200)) {
+            var builder = new ProcessBuilder(JAVA, "-XX:TieredStopAtLevel=1", "-cp", classes.toString(), "Survivor");
+            builder.environment().put("LEASEHOLD_URL", sidecar.url());
+            Process process = builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+            try {
+                assertEquals("shutting down", process.inputReader().readLine());
+                Socket socket = sidecar.registrations.take().socket();
+                socket.setSoTimeout(50);
+                assertThrows(SocketTimeoutException.class, socket.getInputStream()::read);
+                process.getOutputStream().close();
+                socket.setSoTimeout(0);
+                assertEquals(-1, socket.getInputStream().read());
+            } finally {
+                process.destroyForcibly();
             }
         }
     }
@@ -145,16 +135,16 @@ class ProgramsTest {
         else StubServer.grant(exchange, 600);
     }
 
-    private static List<String> run(String javaHome, StubServer server, String program) throws Exception {
-        return run(0, javaHome, server, program, "");
+    private static List<String> run(StubServer server, String program) throws Exception {
+        return run(0, server, program, "");
     }
 
-    private static List<String> run(int exitCode, String javaHome, StubServer server, String program, String argument)
+    private static List<String> run(int exitCode, StubServer server, String program, String argument)
             throws Exception {
         Path output = classes.resolve(program + ".out");
         Path errors = classes.resolve(program + ".err");
         ProcessBuilder builder = new ProcessBuilder(
-                        Path.of(javaHome, "bin", "java").toString(),
+                        JAVA,
                         "-XX:TieredStopAtLevel=1",
                         "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
                         "-Djdk.virtualThreadScheduler.parallelism=1",
