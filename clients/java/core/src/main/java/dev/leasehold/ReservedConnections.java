@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 final class ReservedConnections {
     private static final int MAX_RESERVED = 8;
-    /** Newer JDKs close a connection that has been idle for 30 seconds, and the sidecar after 75. */
+    /** The JDK closes a connection that has been idle for 30 seconds, and the sidecar after 75. */
     private static final Duration PING_INTERVAL = Duration.ofSeconds(10);
     /** An overloaded sidecar can take this long to accept a connection. */
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(30);
@@ -39,7 +39,7 @@ final class ReservedConnections {
     private final Set<String> holds = ConcurrentHashMap.newKeySet();
     /** Fair, so that renewals are served in order. */
     private final BlockingQueue<Connection> idle = new ArrayBlockingQueue<>(MAX_RESERVED, true);
-    /** Clients without a connection. They are used again, because Java 17 cannot close a client. */
+    /** Clients without a connection. They are reused, because a new client fails at the limit of threads. */
     private final Queue<SupervisedHttpClient> disconnected = new ConcurrentLinkedQueue<>();
     /** The idle connections and those in use. Only the maintainer increases it. */
     private final AtomicInteger open = new AtomicInteger();

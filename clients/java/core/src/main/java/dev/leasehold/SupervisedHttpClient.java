@@ -13,7 +13,7 @@ import java.util.concurrent.RejectedExecutionException;
 
 /**
  * The JDK's HTTP client, which is replaced when its selector thread ends, as after an interrupt or an
- * OutOfMemoryError. That thread also enforces timeouts, so on Java 17 all requests would hang without it.
+ * OutOfMemoryError. That thread also enforces timeouts, so a request in flight can hang without it.
  */
 final class SupervisedHttpClient {
     private static final Duration CHECK_INTERVAL = Duration.ofMillis(500);
@@ -28,8 +28,6 @@ final class SupervisedHttpClient {
             .version(HttpClient.Version.HTTP_1_1)
             .proxy(HttpClient.Builder.NO_PROXY)
             .build();
-    /** Null if this JDK names the thread differently. Requests then still end at their timeout. */
-    private final Thread selector = selectorOf(client);
 
     /** Creates a client with a connection pool of its own. */
     SupervisedHttpClient() {}
@@ -64,15 +62,6 @@ final class SupervisedHttpClient {
     }
 
     boolean isDead() {
-        return selector != null && !selector.isAlive();
-    }
-
-    /** Java 17 has no API for the state of a client. Its string ends with the id in its thread's name. */
-    private static Thread selectorOf(HttpClient client) {
-        String name = client.toString().replaceFirst(".*\\((\\d+)\\)", "HttpClient-$1-SelectorManager");
-        return Thread.getAllStackTraces().keySet().stream()
-                .filter(thread -> thread.getName().equals(name))
-                .findAny()
-                .orElse(null);
+        return client.isTerminated();
     }
 }
