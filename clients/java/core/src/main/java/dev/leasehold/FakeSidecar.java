@@ -22,7 +22,7 @@ final class FakeSidecar implements Transport {
     private record Key(String server, String name) {}
 
     private final Clock clock;
-    // Not a monitor: waiting in one would pin a virtual thread.
+    // Not a monitor: locking must be interruptible, and each resource has its own condition.
     private final ReentrantLock mutex = new ReentrantLock();
     private final Map<Key, FakeResource> resources = new HashMap<>();
     private final Map<String, FakeClaim> claims = new HashMap<>();

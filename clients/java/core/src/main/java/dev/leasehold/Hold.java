@@ -34,7 +34,7 @@ public class Hold implements AutoCloseable {
     private volatile boolean observed;
     private volatile boolean checkedByAcquiringThread;
 
-    // Nothing blocks while it holds this monitor, so it does not pin virtual threads.
+    // The shared timer thread takes this monitor, so no code may block while holding it.
     private final Object monitor = new Object();
     private Grant grant;
     private boolean closed;

@@ -55,8 +55,6 @@ final class Threads {
             return false;
         } catch (IllegalStateException e) {
             return true;
-        } catch (SecurityException e) {
-            return false;
         }
     }
 
@@ -68,10 +66,6 @@ final class Threads {
     }
 
     private static ThreadFactory daemons(String name) {
-        return task -> {
-            Thread thread = new Thread(null, task, name, 0, false);
-            thread.setDaemon(true);
-            return thread;
-        };
+        return Thread.ofPlatform().name(name).daemon().inheritInheritableThreadLocals(false).factory();
     }
 }

@@ -14,11 +14,8 @@ interface Scheduler {
 
     /** Returns a scheduler with its own daemon thread, which ends when idle. */
     static Scheduler system() {
-        ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, task -> {
-            Thread thread = new Thread(task, "leasehold-shedlock");
-            thread.setDaemon(true);
-            return thread;
-        });
+        ScheduledThreadPoolExecutor executor =
+                new ScheduledThreadPoolExecutor(1, Thread.ofPlatform().name("leasehold-shedlock").daemon().factory());
         executor.setRemoveOnCancelPolicy(true);
         executor.setKeepAliveTime(1, TimeUnit.MINUTES);
         executor.allowCoreThreadTimeOut(true);

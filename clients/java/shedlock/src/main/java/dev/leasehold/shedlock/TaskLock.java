@@ -7,7 +7,6 @@ import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Future;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -27,8 +26,7 @@ final class TaskLock {
     /** The end of the lockAtLeastFor that the cluster has stored. */
     private final Duration storedAtLeastEnd;
 
-    // Not a monitor: the release blocks, which would pin a virtual thread.
-    private final ReentrantLock mutex = new ReentrantLock();
+    // This object's monitor guards the fields below.
     private Duration atLeastEnd;
     private Future<?> timer;
     /** How many calls of the task have ended, and wait for the completion of their transaction. */
@@ -55,35 +53,25 @@ final class TaskLock {
     }
 
     /** Lets a transaction call the task again, while the unlock of an earlier call waits for that transaction. */
-    Optional<SimpleLock> resume(LockConfiguration configuration) {
-        mutex.lock();
-        try {
-            boolean reserved = scheduler.now().compareTo(atLeastEnd) < 0;
-            if (running || unlocked || reserved || !hold.isValid()) return Optional.empty();
-            running = true;
-            return extend(configuration);
-        } finally {
-            mutex.unlock();
-        }
+    synchronized Optional<SimpleLock> resume(LockConfiguration configuration) {
+        boolean reserved = scheduler.now().compareTo(atLeastEnd) < 0;
+        if (running || unlocked || reserved || !hold.isValid()) return Optional.empty();
+        running = true;
+        return extend(configuration);
     }
 
-    private Optional<SimpleLock> extend(LockConfiguration configuration) {
-        mutex.lock();
-        try {
-            if (!hold.isValid()) {
-                // No unlock follows a failed extension. A release would let others in while the task still runs.
-                Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
-                if (interrupter.end()) thread.interrupt();
-                detach();
-                return Optional.empty();
-            }
-            timer.cancel(false);
-            logOverrunAfter(configuration.getLockAtMostFor());
-            atLeastEnd = deadline(LeaseholdLockProvider.remainingAtLeast(configuration));
-            return Optional.of(new Handle(configuration));
-        } finally {
-            mutex.unlock();
+    private synchronized Optional<SimpleLock> extend(LockConfiguration configuration) {
+        if (!hold.isValid()) {
+            // No unlock follows a failed extension. A release would let others in while the task still runs.
+            Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
+            if (interrupter.end()) thread.interrupt();
+            detach();
+            return Optional.empty();
         }
+        timer.cancel(false);
+        logOverrunAfter(configuration.getLockAtMostFor());
+        atLeastEnd = deadline(LeaseholdLockProvider.remainingAtLeast(configuration));
+        return Optional.of(new Handle(configuration));
     }
 
     /** Spring can put the transaction around the lock. The next holder must not read the rows before the commit. */
@@ -100,7 +88,7 @@ final class TaskLock {
         detach();
         Duration remaining = atLeastEnd.minus(scheduler.now());
         // The sidecar stores atLeast only at the acquisition. A later end needs the hold itself.
-        if (atLeastEnd.compareTo(storedAtLeastEnd) > 0 && remaining.compareTo(Duration.ZERO) > 0) {
+        if (atLeastEnd.compareTo(storedAtLeastEnd) > 0 && remaining.isPositive()) {
             scheduler.schedule(remaining, this::release);
         } else {
             release();
@@ -151,13 +139,8 @@ final class TaskLock {
         return scheduler.now().plus(delay.compareTo(MAX_DURATION) < 0 ? delay : MAX_DURATION);
     }
 
-    private void locked(Runnable action) {
-        mutex.lock();
-        try {
-            action.run();
-        } finally {
-            mutex.unlock();
-        }
+    private synchronized void locked(Runnable action) {
+        action.run();
     }
 
     /** ShedLock invalidates a SimpleLock when it is extended, so each extension gets a new one. */
