@@ -1,6 +1,4 @@
-//go:build go1.25
-
-// These tests run in virtual time, which needs Go 1.25.
+// These tests run in virtual time.
 
 package leasehold_test
 

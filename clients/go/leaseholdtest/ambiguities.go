@@ -40,7 +40,7 @@ func differsInKubernetes(day, weekday string) bool {
 		return true
 	}
 	// A step such as 1/2 ends on Saturday in Kubernetes. Here it can reach 7, which is Sunday.
-	for _, part := range strings.Split(weekdayNumbers.Replace(weekday), ",") {
+	for part := range strings.SplitSeq(weekdayNumbers.Replace(weekday), ",") {
 		if match := openStep.FindStringSubmatch(part); match != nil {
 			if first, step := numberOr(match[1], 0), numberOr(match[2], 0); first > 0 && step > 0 && (7-first)%step == 0 {
 				return true

@@ -61,7 +61,7 @@ func (p *parser) cronDays(day, month, weekday string) (due []int) {
 	months := p.cronValues(monthNumbers.Replace(month), 1, 12, 12)
 	var days []int
 	hasLastDay := false
-	for _, part := range strings.Split(day, ",") {
+	for part := range strings.SplitSeq(day, ",") {
 		if part = strings.TrimSuffix(part, "w"); part == "l" {
 			hasLastDay = true
 		} else {
@@ -70,7 +70,7 @@ func (p *parser) cronDays(day, month, weekday string) (due []int) {
 	}
 	p.check(!openStepAfterPlus.MatchString(weekday), "a step after + in cron needs a range, such as +1-5/2")
 	weekdays := map[string]bool{} // Such as "1" for all Mondays, "1#2" for the second, and "1l" for the last.
-	for _, part := range strings.Split(weekdayNumbers.Replace(strings.TrimPrefix(weekday, "+")), ",") {
+	for part := range strings.SplitSeq(weekdayNumbers.Replace(strings.TrimPrefix(weekday, "+")), ",") {
 		suffix := weekdaySuffix.FindString(part)
 		for _, value := range p.cronValues(strings.TrimSuffix(part, suffix), 0, 7, 7) {
 			weekdays[strconv.Itoa(value%7)+strings.Replace(suffix, "#l", "l", 1)] = true
@@ -92,7 +92,7 @@ func (p *parser) cronDays(day, month, weekday string) (due []int) {
 
 // cronValues returns the values of a field in ascending order.
 func (p *parser) cronValues(field string, low, high, maxStep int) (values []int) {
-	for _, part := range strings.Split(field, ",") {
+	for part := range strings.SplitSeq(field, ",") {
 		match := cronRange.FindStringSubmatch(part)
 		if p.check(match != nil, "%q in cron is not a value, a range or a step", part); p.err != nil {
 			return nil

@@ -1,6 +1,6 @@
 module example.com/holder
 
-go 1.24
+go 1.27
 
 require leasehold.dev/leasehold v0.0.0
 
