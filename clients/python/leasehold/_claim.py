@@ -1,13 +1,11 @@
 """The requests of one acquisition. Locks, elections and job runs share this life cycle."""
 
-from __future__ import annotations
-
 import os
 import socket
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Mapping
 
 from . import _time
 from ._errors import LeaseholdError, LockLost, LockTimeout, Unavailable, unreachable
@@ -192,7 +190,7 @@ def _parse_grant(body: Json, sent: float) -> Grant:
         valid_until=sent + body["waited"] + body["heldFor"],
         held_for=body["heldFor"],
         release_reason=body.get("releaseRequested"),
-        tick=_time.parse_timestamp(tick) if tick else None,
+        tick=datetime.fromisoformat(tick) if tick else None,
         try_number=body.get("tryNumber", 1),
         owner=body.get(OWNER),
     )

@@ -1,11 +1,9 @@
 """The entry points: `Client` and `lock`."""
 
-from __future__ import annotations
-
 import json
 import os
+from collections.abc import Mapping
 from functools import lru_cache
-from typing import Mapping
 
 from ._election import Election
 from ._errors import invalid

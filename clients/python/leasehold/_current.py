@@ -1,15 +1,11 @@
 """How a decorated function finds its hold, and learns of the loss of an enclosing one."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Callable
+from collections.abc import Callable
+from typing import Self
 
 from ._context import unreleased_holds, visible_holds
 from ._event import Event
 from ._held import Held, Run
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 
 def current() -> Held:

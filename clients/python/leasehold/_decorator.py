@@ -5,16 +5,14 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+from collections.abc import Callable
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ._scope import Owner, ReleaseOnExit, Scoped, cancel_on_loss
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Generator
-
-F = TypeVar("F", bound=Callable[..., Any])
-T = TypeVar("T")
 
 
 def is_async(function: object) -> bool:
@@ -43,7 +41,7 @@ def _is_unfinished(result: object) -> bool:
         return False
 
 
-def reject_deferred(result: T) -> T:
+def reject_deferred[T](result: T) -> T:
     """Raises if `result` is work that would run after the release.
 
     That is an unfinished future, or a coroutine or generator that another decorator has hidden.
@@ -68,7 +66,7 @@ def reject_deferred(result: T) -> T:
     )
 
 
-def decorate(scoped: Scoped, function: F) -> F:
+def decorate[F: Callable[..., Any]](scoped: Scoped, function: F) -> F:
     """Wraps a function of any kind so that its whole body runs under a hold."""
 
     def call(*args: Any, **kwargs: Any) -> Any:

@@ -1,19 +1,14 @@
 """Guards against a program that closes our descriptors, and opens files with the same numbers."""
 
-from __future__ import annotations
-
 import errno
 import io
 import os
 import select
 import socket
 import threading
-from typing import TYPE_CHECKING
+from collections.abc import Buffer
 
 from ._time import timer
-
-if TYPE_CHECKING:
-    from typing_extensions import Buffer
 
 # Seconds between the checks of a blocked read.
 CHECK_INTERVAL = 0.5
@@ -104,7 +99,7 @@ class GuardedSocket:
         poller.register(self.checked(), select.POLLIN)
         while not poller.poll(min(remaining, CHECK_INTERVAL) * 1000) and self.verify():
             if remaining == 0:
-                raise socket.timeout("timed out")
+                raise TimeoutError("timed out")
             remaining = max(0, deadline - timer())
 
 

@@ -1,7 +1,5 @@
 """The exceptions of the package."""
 
-from __future__ import annotations
-
 
 class LeaseholdError(Exception):
     """Base class of all errors, with the error `code` and the HTTP `status` of the sidecar."""

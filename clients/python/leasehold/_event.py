@@ -1,12 +1,10 @@
 """An event that threads and asyncio tasks can wait for."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable
 
 from ._time import timer
 

@@ -1,12 +1,10 @@
 """The fake's validation of cron expressions."""
 
-from __future__ import annotations
-
 import calendar
 import math
 import re
 from datetime import date, timedelta
-from itertools import islice
+from itertools import islice, pairwise
 
 _NICKNAMES = {
     "@yearly": "0 0 1 1 *",
@@ -74,7 +72,7 @@ def _differs_in_kubernetes(day: str, weekday: str) -> bool:
 
 
 def _min_gap(values: list[int]) -> float:
-    return min((b - a for a, b in zip(values, values[1:])), default=math.inf)
+    return min((b - a for a, b in pairwise(values)), default=math.inf)
 
 
 def _sample_days(day: str, month: str, weekday: str) -> list[int]:

@@ -1,12 +1,10 @@
 """The fake's validation of parameters. The limits are those of the sidecar."""
 
-from __future__ import annotations
-
 import json
 import math
-import sys
+import zoneinfo
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Mapping
 
 from ._errors import invalid
 from ._fake_cron import shortest_gap
@@ -74,10 +72,8 @@ def _check_schedule(query: Mapping[str, str], options: Options) -> None:
 
 
 def _is_time_zone(name: str) -> bool:
-    if name == "UTC" or sys.version_info < (3, 9):
+    if name == "UTC":
         return True
-    import zoneinfo
-
     # Without a time zone database, the name cannot be checked.
     known = {zone.lower() for zone in zoneinfo.available_timezones()}
     return not known or name.lower() in known

@@ -1,15 +1,14 @@
 """The sidecar's API in memory, so that the fake runs the same client code as production."""
 
-from __future__ import annotations
-
 import math
 import re
 import threading
 import time
-from contextlib import nullcontext
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
-from typing import Callable, ContextManager, Mapping, NoReturn
+from datetime import UTC, datetime
+from typing import NoReturn
 from urllib.parse import unquote
 
 from . import _time
@@ -78,7 +77,7 @@ class FakeSidecar:
     def prepare(self, query: Mapping[str, str]) -> float:
         return 0
 
-    def reserve(self, hold_id: str) -> ContextManager[None]:
+    def reserve(self, hold_id: str) -> AbstractContextManager[None]:
         return nullcontext()
 
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
@@ -312,4 +311,4 @@ def _participant(claim: _Claim) -> Json:
 
 
 def _timestamp(epoch_seconds: float) -> str:
-    return datetime.fromtimestamp(epoch_seconds, timezone.utc).isoformat()
+    return datetime.fromtimestamp(epoch_seconds, UTC).isoformat()

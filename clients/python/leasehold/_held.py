@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Callable, NoReturn
+from typing import TYPE_CHECKING, NoReturn, Self
 
 from . import _context, _time
 from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
@@ -17,8 +18,6 @@ from ._threads import in_thread
 
 if TYPE_CHECKING:
     from types import TracebackType
-
-    from typing_extensions import Self
 
     from ._leader import LeaderMonitor
 
@@ -179,7 +178,7 @@ class Held:
         call_later(self._claim.process, self._start_keepalive)
 
     def _add_to_context(self) -> None:
-        """Another task may have acquired the hold, such as that of `asyncio.wait_for`."""
+        """Another task may have acquired the hold, such as a branch of `asyncio.gather`."""
         _context.add(self)
 
     def _open_block(self) -> None:

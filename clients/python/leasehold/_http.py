@@ -1,7 +1,5 @@
 """Requests to the sidecar, over kept-alive `http.client` connections that ignore proxies."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os
@@ -9,8 +7,9 @@ import re
 import socket
 import traceback
 from collections import deque
-from contextlib import closing, suppress
-from typing import Any, Callable, ContextManager, Dict, Mapping, Protocol
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, closing, suppress
+from typing import Any, Protocol
 from urllib.parse import quote, urlsplit
 
 from ._connections import Connection, Pool, close
@@ -21,7 +20,7 @@ from ._process_connection import ProcessConnection
 from ._reserved import MAX_RESERVED, ReservedConnections
 from ._time import timer
 
-Json = Dict[str, Any]
+Json = dict[str, Any]
 
 MAX_IDLE_CONNECTIONS = 16
 # A reused connection that breaks within so many seconds was closed by the sidecar while idle.
@@ -62,7 +61,7 @@ class Transport(Protocol):
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
         """Lets a fake make a holder read its state at once, which keeps tests deterministic."""
 
-    def reserve(self, hold_id: str) -> ContextManager[None]:
+    def reserve(self, hold_id: str) -> AbstractContextManager[None]:
         """Surrounds the renewals of a hold, which get connections that acquisitions cannot take."""
 
 
@@ -88,7 +87,7 @@ class HttpTransport:
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
         """Does nothing: holders learn about changes from their long poll."""
 
-    def reserve(self, hold_id: str) -> ContextManager[None]:
+    def reserve(self, hold_id: str) -> AbstractContextManager[None]:
         process = current_process()
         if self.url not in process.reserved:
             pool = Pool(process, deque(), MAX_RESERVED)
@@ -119,7 +118,7 @@ class HttpTransport:
         status, content = self._exchange(method, target, headers, timeout)
         try:
             body = json.loads(content)
-        except (json.JSONDecodeError, UnicodeDecodeError):
+        except json.JSONDecodeError, UnicodeDecodeError:
             body = None
         if isinstance(body, dict):
             if status == 200 and "name" in body:

@@ -1,17 +1,10 @@
 """Cancels asyncio work when its hold ends."""
 
-from __future__ import annotations
-
 import asyncio
-import sys
 from contextlib import suppress
-from weakref import WeakKeyDictionary
 
 from ._context import is_internal, running_loop
 from ._event import Event
-
-# Replaces `Task.cancelling()` before Python 3.11. It counts only the cancellations of this module.
-_cancellations: WeakKeyDictionary[object, int] = WeakKeyDictionary()
 
 
 class Interrupter:
@@ -25,7 +18,7 @@ class Interrupter:
         self.task = task
         self._fired = 0
         self._stopped = False
-        self._earlier_cancellations = self._cancelling()
+        self._earlier_cancellations = task.cancelling()
         self._watcher = asyncio.ensure_future(self._watch(event, again))
 
     def interrupt(self) -> None:
@@ -34,7 +27,7 @@ class Interrupter:
         if loop is not running_loop():
             with suppress(RuntimeError):  # The loop is closed.
                 loop.call_soon_threadsafe(self.interrupt)
-        elif not self._stopped and self._cancelling() <= self._earlier_cancellations:
+        elif not self._stopped and self.task.cancelling() <= self._earlier_cancellations:
             self._cancel()
 
     def stop(self, error: BaseException | None) -> bool:
@@ -43,11 +36,9 @@ class Interrupter:
         self._watcher.cancel()
         if not self._fired:
             return False
-        _cancellations[self.task] -= self._fired
-        if sys.version_info >= (3, 11):
-            for _ in range(self._fired):
-                self.task.uncancel()
-        if self._cancelling() > self._earlier_cancellations:
+        for _ in range(self._fired):
+            self.task.uncancel()
+        if self.task.cancelling() > self._earlier_cancellations:
             return False
         return isinstance(error, asyncio.CancelledError)
 
@@ -62,9 +53,3 @@ class Interrupter:
     def _cancel(self) -> None:
         if self.task.cancel():
             self._fired += 1
-            _cancellations[self.task] = _cancellations.get(self.task, 0) + 1
-
-    def _cancelling(self) -> int:
-        if sys.version_info >= (3, 11):
-            return self.task.cancelling()
-        return _cancellations.get(self.task, 0)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import functools
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from ._decorator import is_async, is_async_generator, is_generator, reject_deferred
 from ._errors import LockTimeout
@@ -18,15 +19,9 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Coroutine
     from datetime import datetime
 
-    from typing_extensions import ParamSpec
-
-    P = ParamSpec("P")
-
-T = TypeVar("T")
-
 
 @dataclass(frozen=True)
-class RunResult(Generic[T]):
+class RunResult[T]:
     """The tick that has run, and the value that the work returned."""
 
     tick: datetime
@@ -40,7 +35,7 @@ class Job:
         self.name = resource.name
         self._resource = resource
 
-    def try_run(self, work: Callable[[Run], T]) -> RunResult[T] | None:
+    def try_run[T](self, work: Callable[[Run], T]) -> RunResult[T] | None:
         """Calls `work` if a tick is due, and returns None otherwise.
 
         If `work` raises, the run is recorded as failed. Raises `LockLost` if the run was lost or
@@ -55,7 +50,7 @@ class Job:
         with Owner(run):
             return RunResult(run.tick, reject_deferred(work(run)))
 
-    async def try_run_async(self, work: Callable[[Run], Awaitable[T]]) -> RunResult[T] | None:
+    async def try_run_async[T](self, work: Callable[[Run], Awaitable[T]]) -> RunResult[T] | None:
         """Like `try_run`. If the run is lost, `work` is cancelled."""
         try:
             run = await acquire_async(self._resource.new_claim(), 0, Run)
@@ -71,12 +66,12 @@ class Job:
         return await in_thread(self.status)
 
     @overload
-    def __call__(
+    def __call__[**P, T](
         self, function: Callable[P, Coroutine[Any, Any, T]]
     ) -> Callable[P, Coroutine[Any, Any, T | None]]: ...
 
     @overload
-    def __call__(self, function: Callable[P, T]) -> Callable[P, T | None]: ...
+    def __call__[**P, T](self, function: Callable[P, T]) -> Callable[P, T | None]: ...
 
     def __call__(self, function: Callable[..., Any]) -> Callable[..., Any]:
         """Decorates a function. Unless a tick is due, a call does nothing and returns None."""

@@ -1,10 +1,8 @@
 """Starts the threads that renew holds."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable
 
 from ._log import warn
 from ._process import Process, start_thread

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ._claim import Claim
-from ._decorator import F, decorate
+from ._decorator import decorate
 from ._errors import LockTimeout
 from ._held import Held
 from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
@@ -77,7 +78,7 @@ class Lock(Scoped):
     async def request_release_async(self, reason: str | None = None) -> int:
         return await in_thread(lambda: self.request_release(reason))
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         """Runs each call under the lock. A generator holds it from its first item to its end."""
         return decorate(self, function)
 

@@ -1,7 +1,5 @@
 """The package's logger."""
 
-from __future__ import annotations
-
 import logging
 from contextlib import suppress
 

@@ -7,8 +7,9 @@ import atexit
 import os
 import threading
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Callable
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ._connections import Connection
@@ -32,7 +33,6 @@ class Process:
         """The TTL of each sidecar URL that has responded."""
         self.pending_keepalives: deque[Callable[[], None]] = deque()
         self.keepalives_scheduled = False
-        self.has_forked = False
         self.warned: set[str] = set()
 
     @property
@@ -56,8 +56,6 @@ def current_process() -> Process:
 
 def has_children() -> bool:
     """Whether a child process runs or awaits its `wait`. This reaps no child."""
-    if not hasattr(os, "waitid"):  # macOS before Python 3.13
-        return current_process().has_forked
     try:
         os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
     except ChildProcessError:
@@ -88,10 +86,6 @@ def _reset_after_fork() -> None:
                 connection.guard.disconnect()
 
 
-def _record_fork() -> None:
-    current_process().has_forked = True
-
-
 @atexit.register
 def _close_idle_connections() -> None:
     for idle in current_process().idle_queues():
@@ -105,4 +99,4 @@ def _close_idle_connections() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_record_fork, after_in_child=_reset_after_fork)
+    os.register_at_fork(after_in_child=_reset_after_fork)

@@ -1,7 +1,5 @@
 """The connection whose end tells the sidecar that this process has ended."""
 
-from __future__ import annotations
-
 import _socket
 import errno
 import math

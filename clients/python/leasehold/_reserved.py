@@ -7,8 +7,9 @@ counts only after the sidecar has responded on it, and a renewal waits for one t
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Callable
+from typing import TYPE_CHECKING
 
 from ._event import Event
 from ._process import start_thread
@@ -38,7 +39,7 @@ class ReservedConnections:
         self._maintainer: dict[None, list[Event]] = {}
 
     @contextmanager
-    def reserve(self, hold_id: str) -> Generator[None, None, None]:
+    def reserve(self, hold_id: str) -> Generator[None]:
         """Keeps connections open while the block renews a hold."""
         self._holds.add(hold_id)
         try:
@@ -66,7 +67,7 @@ class ReservedConnections:
         return self.pool.take() if hold_id in self._holds and len(self.pool.idle) > 1 else None
 
     @contextmanager
-    def using(self) -> Generator[None, None, None]:
+    def using(self) -> Generator[None]:
         """Surrounds a request on a connection that was taken from the pool."""
         self._in_use.append(None)
         try:
@@ -94,7 +95,7 @@ class ReservedConnections:
             return
         try:
             start_thread(lambda: self._run(wake))
-        except (RuntimeError, MemoryError):
+        except RuntimeError, MemoryError:
             self._maintainer.clear()  # Renewals then use the other connections.
 
     def _run(self, wake: list[Event]) -> None:

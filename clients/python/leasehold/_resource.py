@@ -1,11 +1,9 @@
 """A named lock, election or job at the sidecar, and the steps to acquire it."""
 
-from __future__ import annotations
-
 import asyncio
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Callable, Mapping, TypeVar
 from urllib.parse import quote
 
 from ._claim import TRY_TIMEOUT, Claim
@@ -17,8 +15,6 @@ from ._http import Json, Transport
 from ._log import warn_once
 from ._process import start_thread
 from ._threads import in_thread
-
-H = TypeVar("H", bound=Held)
 
 
 @dataclass(frozen=True)
@@ -73,7 +69,7 @@ def reentrant(name: str) -> ReentrantError:
     )
 
 
-def acquire(claim: Claim, wait: float, hold_class: type[H]) -> H:
+def acquire[H: Held](claim: Claim, wait: float, hold_class: type[H]) -> H:
     if wait > 0 and running_loop():
         warn_once(
             "Waiting for %r blocks the event loop, so a task that holds it cannot release it. "
@@ -94,7 +90,7 @@ def acquire(claim: Claim, wait: float, hold_class: type[H]) -> H:
     return held
 
 
-async def acquire_async(claim: Claim, wait: float, hold_class: type[H]) -> H:
+async def acquire_async[H: Held](claim: Claim, wait: float, hold_class: type[H]) -> H:
     # Renewal starts only in the task, so a grant for a cancelled task is never kept alive.
     held = None
     try:

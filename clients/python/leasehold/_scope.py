@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def cancel_on_loss(held: Held) -> Generator[None, None, None]:
+def cancel_on_loss(held: Held) -> Generator[None]:
     """Cancels the awaits of the block when the hold is lost, and raises `LockLost` instead."""
     interrupter = Interrupter(held.lost)
     try:

@@ -1,15 +1,13 @@
 """Who holds something, and who waits for it."""
 
-from __future__ import annotations
-
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal, Mapping, Union
+from typing import Literal
 
 from ._http import Json
-from ._time import parse_timestamp
 
-Metadata = Mapping[str, Union[str, float, bool]]
+Metadata = Mapping[str, str | float | bool]
 
 
 @dataclass(frozen=True)
@@ -66,7 +64,7 @@ def parse_job_status(body: Json) -> JobStatus:
     return JobStatus(
         **vars(parse_status(body)),
         unfinished_ticks=tuple(
-            UnfinishedTick(parse_timestamp(entry["tick"]), entry["outcome"])
+            UnfinishedTick(datetime.fromisoformat(entry["tick"]), entry["outcome"])
             for entry in body.get("unfinishedTicks", ())
         ),
         forgotten_ticks=body.get("forgottenTicks", 0),
@@ -91,7 +89,7 @@ def _parse_participant(entry: Json) -> Participant:
     return Participant(
         process=entry.get("process"),
         pod=entry.get("pod"),
-        since=parse_timestamp(since) if since else None,
+        since=datetime.fromisoformat(since) if since else None,
         mode=entry.get("mode"),
         fence=int(fence) if fence else None,
         metadata=entry.get("metadata") or {},

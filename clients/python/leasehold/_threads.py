@@ -4,18 +4,14 @@ With threads, one implementation on `http.client` serves both APIs without a dep
 blocked event loop does not delay renewals.
 """
 
-from __future__ import annotations
-
 import asyncio
+from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Callable, TypeVar
 
 from ._process import start_thread
 
-T = TypeVar("T")
 
-
-def in_thread(function: Callable[[], T], *, daemon: bool = True) -> asyncio.Future[T]:
+def in_thread[T](function: Callable[[], T], *, daemon: bool = True) -> asyncio.Future[T]:
     """Starts `function` on its own thread. It runs to its end even if the future is cancelled.
 
     A bounded executor would deadlock: waiters would occupy all its threads, and the holder could

@@ -1,19 +1,17 @@
 """The clock that decides validity, and durations."""
 
-from __future__ import annotations
-
 import math
 import re
 import sys
 import time
-from datetime import datetime, timedelta
+from collections.abc import Callable
+from datetime import timedelta
 from functools import partial
-from typing import Callable, Union
 
 from ._errors import invalid
 from ._log import warn_once
 
-Duration = Union[float, timedelta, str]
+Duration = float | timedelta | str
 """Seconds, a `timedelta`, or a string such as "500ms", "30s", "2h" or "1m30s"."""
 
 MAX_SECONDS = 24 * 24 * 3600
@@ -98,8 +96,3 @@ def parameter(duration: Duration | None, option: str) -> str | None:
     if value > MAX_SECONDS:
         raise invalid(f"{option} must be at most 24 days: got {duration!r}")
     return encode(value)
-
-
-def parse_timestamp(text: str) -> datetime:
-    # Before Python 3.11, fromisoformat does not accept "Z".
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))

@@ -26,7 +26,7 @@ class FakeClient(Client):
         self._sidecar = self._transport = FakeSidecar()
 
     @contextmanager
-    def as_default(self) -> Generator[FakeClient, None, None]:
+    def as_default(self) -> Generator[FakeClient]:
         """Serves `leasehold.lock` and each `Client()` without a URL, also existing decorators."""
         default_overrides.append(self._sidecar)
         try:

@@ -3,16 +3,14 @@
 No update may be lost, no loss may go unreported, and the lock must end up free.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import inspect
-import sys
 import threading
+from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import AsyncExitStack, ExitStack, contextmanager
-from typing import Any, Callable
+from typing import Any
 
 import pytest
 from support import TIMEOUT, eventually, in_background
@@ -197,15 +195,13 @@ async def task(lock, account):
 
 async def to_thread(lock, account):
     async with lock:
-        context, loop = contextvars.copy_context(), asyncio.get_running_loop()
-        deposit = loop.run_in_executor(None, context.run, account.deposit)
-        await asyncio.gather(deposit, until(account.other_branch))
+        await asyncio.gather(asyncio.to_thread(account.deposit), until(account.other_branch))
 
 
 FLAT = [block, decorator, exit_stack, generator, handed_to_a_thread]
 FLAT += [async_block, async_decorator, async_exit_stack, async_generator]
 # These keep the lock until the deposit has ended, also if the other branch fails.
-STRUCTURED = [executor, task_group] if sys.version_info >= (3, 11) else [executor]
+STRUCTURED = [executor, task_group]
 UNSTRUCTURED = [bare_thread, future_in_a_block_of_the_hold]
 UNSTRUCTURED += [gather, gather_in_a_decorator, task, to_thread]
 

@@ -1,7 +1,4 @@
-from __future__ import annotations
-
 import asyncio
-import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -38,13 +35,11 @@ def test_a_loss_cancels_the_block_and_the_task_can_continue(fake):
     async def main():
         with pytest.raises(leasehold.LockLost):
             await work()
-        if sys.version_info >= (3, 11):
-            assert asyncio.current_task().cancelling() == 0
+        assert asyncio.current_task().cancelling() == 0
 
     asyncio.run(main())
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="tasks do not count their cancellations")
 def test_a_loss_does_not_hide_a_cancellation_from_outside(fake):
     async def main():
         async with fake.lock("x"):

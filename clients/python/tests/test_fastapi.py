@@ -1,7 +1,5 @@
 """What the README says about each place for a lock in FastAPI."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import asyncio
 import errno
 import signal
@@ -19,7 +17,7 @@ from leasehold import _claim, _resource, _time
     [
         TimeoutError(),
         TimeoutError(errno.ETIMEDOUT, "the user's deadline"),
-        socket.timeout("timed out"),
+        TimeoutError("timed out"),
         ConnectionResetError(errno.ECONNRESET, "the user's error"),
         ValueError(),
         LookupError(),
@@ -149,7 +147,7 @@ def test_an_outage_that_the_sidecar_reports_is_not_blamed_on_it(fake, monkeypatc
             raise errors.pop()
         assert wait or method == "DELETE"
         suspend(timeout)
-        raise leasehold.Unavailable("UNREACHABLE", "no sidecar responds", 503) from socket.timeout()
+        raise leasehold.Unavailable("UNREACHABLE", "no sidecar responds", 503) from TimeoutError()
 
     monkeypatch.setattr(fake._sidecar, "request", request)
     with pytest.raises(leasehold.Unavailable, match="API server"):

@@ -1,7 +1,5 @@
 """Leaders whose work returns too early, or ignores the loss of its term."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 

@@ -1,7 +1,5 @@
 """Work that outlives the block of its hold, and the correct programs that look like it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import threading

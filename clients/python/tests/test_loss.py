@@ -1,9 +1,6 @@
 """Loses the hold under each way to enter one."""
 
-from __future__ import annotations
-
 import asyncio
-import sys
 from contextlib import AsyncExitStack, ExitStack, suppress
 from unittest.mock import Mock
 
@@ -80,8 +77,7 @@ def test_a_loss_cancels_async_work(fake, create, enter):
     async def main():
         with pytest.raises(leasehold.LockLost):
             await enter(create(fake), work)
-        if sys.version_info >= (3, 11):
-            assert asyncio.current_task().cancelling() == 0
+        assert asyncio.current_task().cancelling() == 0
 
     asyncio.run(main())
 

@@ -1,7 +1,5 @@
 """Likely mistakes cause an error, or one warning if they can lose no update."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """What the client reports at a release. From that, the sidecar decides when the hold passes on."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

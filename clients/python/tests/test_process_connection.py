@@ -1,7 +1,5 @@
 """Only the end of the process may close its connection, because that releases its holds."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys
@@ -94,8 +92,8 @@ def test_a_child_keeps_the_connection_open_and_a_fork_registers_its_own(peer, st
 
 @pytest.mark.parametrize(
     "setup",
-    ["", GEVENT, "vars(os).pop('waitid', None)", "acquire()._owner.unknown = True"],
-    ids=["threads", "gevent", "without waitid", "restarted sidecar"],
+    ["", GEVENT, "acquire()._owner.unknown = True"],
+    ids=["threads", "gevent", "restarted sidecar"],
 )
 def test_a_hold_names_no_process_while_a_fork_lacks_the_connection(peer, setup):
     code = f"""{HOLDER}{setup}
@@ -110,7 +108,6 @@ acquire(); acquire(); print("done", flush=True)"""
         assert peer.named[-2:] == [None, None]
 
 
-@pytest.mark.skipif(not hasattr(os, "waitid"), reason="needs os.waitid")
 def test_holds_name_the_process_again_when_only_later_forks_remain(peer):
     code = f"""{HOLDER}
 early = os.fork() or os._exit(7)

@@ -1,7 +1,5 @@
 """Runs the code blocks of the README."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import select

@@ -1,7 +1,5 @@
 """The connections for renewals. The shared scenarios test them in a rush."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

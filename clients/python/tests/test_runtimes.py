@@ -1,7 +1,5 @@
 """Runs each function of programs.py in its own interpreter, because they fork or monkey-patch."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

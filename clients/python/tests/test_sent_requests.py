@@ -1,7 +1,5 @@
 """Carries out the remedies for a request that takes effect after its sender was killed."""
 
-from __future__ import annotations
-
 import socket
 import time
 

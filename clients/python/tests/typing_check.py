@@ -1,8 +1,6 @@
 """mypy checks this file: decorators and results must keep the caller's types."""
 
-from __future__ import annotations
-
-from typing_extensions import assert_type
+from typing import assert_type
 
 import leasehold
 
@@ -26,8 +24,8 @@ async def job_async(number: int) -> str:
 
 async def use() -> int:
     assert_type(await locked(1), str)
-    assert_type(job(1), "str | None")
-    assert_type(await job_async(1), "str | None")
+    assert_type(job(1), str | None)
+    assert_type(await job_async(1), str | None)
     job("text")  # type: ignore[arg-type]
     async with client.lock("x") as held:
         return held.fence

@@ -1,7 +1,5 @@
 """Runs the requests of the shared client scenarios: `driver real|fake|bench|share [async]`."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import http.client

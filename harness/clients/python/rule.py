@@ -1,7 +1,5 @@
 """The program for the table of rules: see test/clients/README.md."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

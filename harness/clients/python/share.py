@@ -1,7 +1,5 @@
 """Shares a lock and a job with programs in other languages, and prints JSON lines about both."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal
