@@ -44,7 +44,7 @@ export async function buildProjectImage(
 
 /**
  * Builds an image with Python, Java and the test programs for the client libraries. The programs are at
- * `/drivers/LANGUAGE/driver`. It also has the compiled programs of harness/pods/holders.
+ * `/drivers/LANGUAGE/driver`. It also has the compiled programs of harness/pods/holders. The build needs micromamba.
  *
  * @param projectImage - the result of `buildProjectImage`, from which the Node.js library is copied
  */
@@ -56,9 +56,19 @@ export async function buildClientsImage(
   await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));
   const directory = context.path;
   await buildDrivers(join(directory, 'drivers'));
+  await installPython(join(directory, 'python'));
   await copyFile(join(import.meta.dirname, 'clients.Dockerfile'), join(directory, 'Dockerfile'));
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
   await builder.build({ tag, directory, arguments: { ...base, PROJECT_IMAGE: projectImage } });
+}
+
+/** Installs the content of `/opt/python` in the image of `buildClientsImage`. */
+async function installPython(directory: string): Promise<void> {
+  await runCommand(
+    'micromamba',
+    ...['create', '--quiet', '--yes', '--prefix', directory, '--relocate-prefix', '/opt/python'],
+    ...['--override-channels', '--channel', 'conda-forge', 'python=3.15'],
+  );
 }
 
 /**
