@@ -231,9 +231,12 @@ def test_an_inner_exit_stack_leaves_the_outer_permit_alone(fake, method):
 
 def test_waits_end_under_freezegun(fake):
     with freeze_time("2026-01-01"):
-        assert not fake.rival("x").should_stop.wait(0.01)
+        rival = fake.rival("x")
+        assert not rival.should_stop.wait(0.01)
         with pytest.raises(leasehold.LockTimeout):
             fake.lock("x", wait=0.01).acquire()
+        # Otherwise the hold expires during a later test, and the loss appears in its log.
+        rival.release()
         fake.set_unavailable()
         with pytest.raises(leasehold.Unavailable):
             fake.lock("y", wait=0.1).acquire()
