@@ -26,6 +26,8 @@ export async function findJavaElector(): Promise<ElectorProgram> {
   return [
     'java',
     '-XX:TieredStopAtLevel=1',
+    '--source',
+    '25',
     '-cp',
     await readFile(file, 'utf8'),
     join(cwd, 'Elector.java'),

@@ -42,7 +42,7 @@ export class Curator implements AsyncDisposable {
   async driver(): Promise<Driver> {
     const program = join(import.meta.dirname, 'Driver.java');
     const address = `127.0.0.1:${String(this.#server.port)}`;
-    const args = ['-cp', this.#classPath, program, address];
+    const args = ['--source', '25', '-cp', this.#classPath, program, address];
     return new CuratorDriver(await SupervisedProcess.start({ command: 'java', arguments: args }));
   }
 
