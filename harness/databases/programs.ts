@@ -8,7 +8,7 @@ export const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 const PEERS = {
   redis: ['redis-server', () => isInPath('redis-server')],
   postgres: ['postgresql', () => existsSync(POSTGRES_VERSIONS)],
-  curator: ['maven default-jdk-headless', () => isInPath('mvn') && isInPath('java')],
+  curator: ['maven openjdk-25-jdk-headless', () => isInPath('mvn') && isInPath('java')],
 } as const;
 
 export type Peer = keyof typeof PEERS;

@@ -75,7 +75,7 @@ async function expectHandover(program: ElectorProgram, leaseTransitions: number)
   await expectToLead(next, leaseTransitions);
 }
 
-needs(installed('mvn', 'maven'), installed('javac', 'default-jdk-headless')).describe(
+needs(installed('mvn', 'maven'), installed('javac', 'openjdk-25-jdk-headless')).describe(
   'the official Java client',
   () => {
     test("leads as a standby after the operator's release", async () => {
