@@ -69,7 +69,7 @@ export class ClusterAccess extends ApiClient {
    * Returns the text of a kubeconfig. The default user is the admin, who uses a client certificate if the cluster
    * provides one.
    */
-  kubeconfig(user: KubeconfigUser = this.#admin()): string {
+  kubeconfig(user = this.#admin()): string {
     return renderKubeconfig(this.url, this.ca, user);
   }
 

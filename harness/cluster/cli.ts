@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { findBinaries, findElector } from './binaries.ts';
@@ -42,7 +41,9 @@ async function main(): Promise<void> {
 }
 
 async function runNode(options: { readonly port?: number }): Promise<void> {
-  const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+  const interrupted = new Promise((resolve) =>
+    process.once('SIGINT', resolve).once('SIGTERM', resolve),
+  );
   await using node = await startNodes(options);
   const { kubeconfigPath, url } = node.cluster;
   process.stdout.write(
@@ -54,7 +55,9 @@ async function runNode(options: { readonly port?: number }): Promise<void> {
 }
 
 async function runCluster(options: { readonly port?: number }): Promise<void> {
-  const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+  const interrupted = new Promise((resolve) =>
+    process.once('SIGINT', resolve).once('SIGTERM', resolve),
+  );
   const cluster = await startCluster(options);
   process.stdout.write(
     `export KUBECONFIG=${cluster.kubeconfigPath}\n` +

@@ -31,7 +31,7 @@ export class PortForwarding {
   });
 
   constructor(server: HttpServer | HttpsServer) {
-    server.on('upgrade', (request, socket, head) => {
+    server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       const { url = '', headers } = request;
       this.requests.push({ url, authorization: headers.authorization });
       const [, , pod = '', port = ''] = PATH.exec(url) ?? [];

@@ -48,7 +48,7 @@ export function createServingCertificate(wall: number, subject: string): Serving
     ],
   });
   const key = server.privateKey.export({ type: 'pkcs8', format: 'pem' });
-  return { ca: pem(ca), certificate: pem(serving), key: String(key) };
+  return { ca: pem(ca), certificate: pem(serving), key };
 }
 
 /** Whether the certificate has expired at this time. */

@@ -23,7 +23,7 @@ export class LeaseholdHealthIndicator {
    * @param key - the key of the result in the health report
    */
   async isHealthy<const Key extends string = 'leasehold'>(
-    key: Key = 'leasehold' as Key,
+    key = 'leasehold' as Key,
   ): Promise<LeaseholdHealth<Key>> {
     try {
       // `candidates()` reads one Lease, which tests the connection. It also succeeds if the Lease does not exist.

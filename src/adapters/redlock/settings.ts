@@ -36,7 +36,7 @@ const MIN_WAIT_MS = 1_000;
 /** Merges the settings of a call with the defaults. */
 export function mergeSettings(
   overrides: Settings | undefined,
-  defaults: Required<Settings> = DEFAULTS,
+  defaults = DEFAULTS,
 ): Required<Settings> {
   const given = Object.entries(overrides ?? {}).filter(([, value]) => typeof value === 'number');
   return { ...defaults, ...Object.fromEntries(given) };

@@ -69,9 +69,7 @@ function proxyAgents(
   isForwarded: boolean,
 ): (options: AgentOptions) => Agent {
   return (options) => {
-    const agent: Agent = isSecure
-      ? new HttpsAgent(options)
-      : new builtins.http.Agent({ ...options });
+    const agent = isSecure ? new HttpsAgent(options) : new builtins.http.Agent({ ...options });
     const tls = proxy.url.protocol === 'https:' ? tlsToProxy(options) : {};
     const opening = new Set<Socket>();
     const connect = agent.createConnection.bind(agent);

@@ -57,7 +57,8 @@ function newRedis(): object {
 
 /** A request for `/early-1` holds its lock until SIGTERM. One for `/late-1` takes its lock after SIGTERM. */
 async function respond({ url = '' }: IncomingMessage, response: ServerResponse, locked: Locked) {
-  const untilTerminated = () => once(process, 'SIGTERM').then(() => sleep(500));
+  const untilTerminated = () =>
+    new Promise((resolve) => process.once('SIGTERM', resolve)).then(() => sleep(500));
   const key = url.slice(1);
   try {
     if (key.startsWith('late')) {
@@ -141,7 +142,7 @@ async function hocuspocus(): Promise<number> {
       document: { getText(name: string): { length: number } };
     }) {
       console.log('stores');
-      if (process.env.HANGS) await once(process, 'SIGTERM');
+      if (process.env.HANGS) await new Promise((resolve) => process.once('SIGTERM', resolve));
       console.log(`stored ${String(document.getText('text').length)}`);
     },
   });

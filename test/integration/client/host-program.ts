@@ -17,7 +17,9 @@ if (host === 'worker' && isMainThread) {
 } else {
   const leasehold = await connect({ kubeconfig, ttl: LONG_TTL, releaseOnSignals: true });
   await leasehold.lock(name).acquire();
-  const stopped = parentPort ? once(parentPort, 'message') : once(process, 'SIGTERM');
+  const stopped = parentPort
+    ? once(parentPort, 'message')
+    : new Promise((resolve) => process.once('SIGTERM', resolve));
   process.stdout.write('holds\n');
   await stopped;
   if (host !== 'exits') await leasehold.close();

@@ -130,7 +130,8 @@ describe('elect stores a delay in the Lease', { tags: 'long' }, () => {
     await fixture().run('resign', 'x', '--yes');
     await program.printed(/up\nup/);
     const { annotations = {} } = (await fixture().mustLease('x')).metadata;
-    expect('delayMs' in JSON.parse(annotations[LAST_TERM_ANNOTATION] ?? '')).toBe(isStored);
+    const lastTerm = JSON.parse(annotations[LAST_TERM_ANNOTATION] ?? '') as object;
+    expect('delayMs' in lastTerm).toBe(isStored);
     await program.goOn();
   });
 });

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import type { ScheduledRun } from '../../../src/primitives/schedule/live-run.ts';
 import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Fault } from '../sim/world/network.ts';
-import type { VirtualProcess } from '../sim/world/process.ts';
 import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
 import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from '../support/world/helpers.ts';
 import { withRunningJob } from '../support/world/running-job.ts';
@@ -430,7 +429,7 @@ describe('the callback of a job', () => {
 
   it('can call close() on its own client from an abort listener without a deadlock', async () => {
     const { time, crew } = new World();
-    const a: VirtualProcess = crew.start('a');
+    const a = crew.start('a');
     const ended: string[] = [];
     crew.work = async (by, { signal }) => {
       await new Promise<void>((resolve) =>
@@ -461,7 +460,7 @@ describe('the callback of a job', () => {
 
   it('can call close() on its own client as its first statement without a deadlock', async () => {
     const { world, time, crew } = new World();
-    const a: VirtualProcess = crew.start('a');
+    const a = crew.start('a');
     crew.work = () => a.close();
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(Promise.all(crew.loops), 5_000);

@@ -1,5 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { once } from 'node:events';
+import { type EventEmitter, once } from 'node:events';
 import { createServer } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
@@ -39,7 +39,7 @@ test('a cancelled request keeps the TLS session, and tracing sees its reason', a
   onTestFinished(() => void unsubscribe('http.client.request.error', traced.resolve));
   const caller = new AbortController();
   void transport.request({ method: 'GET', path: '/hang', signal: caller.signal });
-  const [, response] = (await once(server, 'request')) as [unknown, NodeJS.EventEmitter];
+  const [, response] = (await once(server, 'request')) as [unknown, EventEmitter];
   caller.abort();
   await once(response, 'close');
   expect(await traced.promise).toHaveProperty('error.message', 'aborted');
