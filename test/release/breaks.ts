@@ -21,6 +21,7 @@ const ALL_BUT_VIOLATIONS = /^(?!violations)/;
 export const BREAKS: readonly Break[] = [
   { step: 'First upgrade to 0.12.0.' },
   { step: 'Upgrade your language first.' },
+  { step: 'Replace the auth providers `gcp` and `azure`.' },
 
   // The crash delay and the exit
   {

@@ -20,7 +20,8 @@ async function withBatchFile(code: number): Promise<Record<string, string>> {
   const comspec = directory('cmd.exe');
   await writeFile(comspec, `#!/bin/sh\necho "$@" >&2\nexit ${String(code)}\n`, { mode: 0o755 });
   await writeFile(directory('npm.cmd'), '');
-  return { ...AS_ON_WINDOWS, comspec, TEMP: directory(), PATH: directory(), PATHEXT: '.exe;.cmd' };
+  // Only one extension, because cross-spawn splits the list by the delimiter of the real platform.
+  return { ...AS_ON_WINDOWS, comspec, TEMP: directory(), PATH: directory(), PATHEXT: '.cmd' };
 }
 
 describe('on Windows', () => {
@@ -31,7 +32,7 @@ describe('on Windows', () => {
     expect(code).toBe(3);
   });
 
-  test('dev reports a command that cmd.exe does not find', async () => {
+  test('dev reports a command that is not in the PATH', async () => {
     const program = Program.start(['dev', '--', 'missing'], await withBatchFile(1));
     const { code, errors } = await program.finished;
     expect(errors).toContain('missing: command not found');

@@ -219,24 +219,27 @@ export function testKubeConfig(major: number, create: () => KubeConfig): void {
     expect(await request()).toEqual({ subject: 'CN=jane' });
   });
 
-  it('renews the expired token of an auth provider', async () => {
-    const files = filesForTest();
-    const print = (token: string): string =>
-      files.write('token', JSON.stringify({ token, expiry: '2000-01-01T00:00:00Z' }));
-    const config = {
-      'cmd-path': 'cat',
-      'cmd-args': print('one'),
-      'token-key': '{.token}',
-      'expiry-key': '{.expiry}',
-    };
-    const request = await clientOf(
-      configOf(await startEchoServer(), { authProvider: { name: 'gcp', config } }),
-    );
-    expect(await request()).toEqual({ authorization: 'Bearer one' });
-    print('two');
-    now += 31_000;
-    expect(await request()).toEqual({ authorization: 'Bearer two' });
-  });
+  // Version 2 has no provider that runs a command.
+  if (major < 2) {
+    it('renews the expired token of an auth provider', async () => {
+      const files = filesForTest();
+      const print = (token: string): string =>
+        files.write('token', JSON.stringify({ token, expiry: '2000-01-01T00:00:00Z' }));
+      const config = {
+        'cmd-path': 'cat',
+        'cmd-args': print('one'),
+        'token-key': '{.token}',
+        'expiry-key': '{.expiry}',
+      };
+      const request = await clientOf(
+        configOf(await startEchoServer(), { authProvider: { name: 'gcp', config } }),
+      );
+      expect(await request()).toEqual({ authorization: 'Bearer one' });
+      print('two');
+      now += 31_000;
+      expect(await request()).toEqual({ authorization: 'Bearer two' });
+    });
+  }
 
   it.each([
     ['http', httpProxy],

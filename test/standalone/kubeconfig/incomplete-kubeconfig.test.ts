@@ -86,6 +86,16 @@ describe('a kubeconfig file', () => {
     expect(await authorizationOf(fileWith(...users))).toBe(authorization);
   });
 
+  it.each([
+    ['gcp', /auth-provider gcp is not supported; use the exec plugin gke-gcloud-auth-plugin/],
+    ['azure', /auth-provider azure is not supported; use the exec plugin kubelogin/],
+  ])('with the auth-provider %s is rejected', async (name, message) => {
+    const user = { 'auth-provider': { name, config: { 'access-token': 't' } } };
+    await expect(authorizationOf(fileWith({ name: 'u', user }))).rejects.toEqual(
+      failure('CONFIGURATION', message),
+    );
+  });
+
   it('without users says so if --user names one', () => {
     expect(() => readKubeconfig(fileWith(), undefined, { user: 'u' })).toThrow(
       'available users: none',
