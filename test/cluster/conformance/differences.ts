@@ -107,7 +107,6 @@ export const DIFFERENCES: readonly Difference[] = [
       'merge patch: another kind',
       'merge patch: another apiVersion',
       'delete: options of another kind',
-      'body: nested deeply',
       'review: SelfSubjectAccessReview without attributes',
     ],
   },

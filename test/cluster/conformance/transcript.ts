@@ -32,7 +32,8 @@ const agePattern = /^(\d+m)?\d+s$/;
  */
 const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
 /** Matches the words for invalid JSON, which come from the parsers of Go and V8. */
-const syntaxError = /: (?:unexpected end of JSON|invalid character|invalid JSON: ).*/s;
+const syntaxError =
+  /: (?:unexpected end of JSON|invalid character|exceeded max depth|invalid JSON: ).*/s;
 /**
  * A timestamp within this distance of the current time is assumed to come from the server, and is masked. The cases
  * themselves send only timestamps from other years.
