@@ -1,5 +1,7 @@
+import type { ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
@@ -49,16 +51,24 @@ export function execPlugin(
   // Do not attach Node's error as the cause: it contains the arguments, which may include a secret.
   const notStarted = (error: NodeJS.ErrnoException): Error =>
     error.code === 'ENOENT' ? notFound() : fault(error.message);
+  const start = (file: string): ChildProcessByStdio<null, Readable, null> => {
+    try {
+      return spawn(file, texts(exec.args), {
+        env,
+        stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
+      });
+    } catch (error) {
+      // On Windows, cross-spawn throws for a path or argument that it cannot escape for cmd.exe.
+      throw notStarted(error as Error);
+    }
+  };
   let hasRun = false;
   return {
     interactive,
     async obtain() {
       const file = process.platform === 'win32' ? lookUpOnWindows(command, env) : command;
       if (file === undefined) throw notFound(' in the PATH; the working directory is not searched');
-      const plugin = spawn(file, texts(exec.args), {
-        env,
-        stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
-      });
+      const plugin = start(file);
       // Call `unref()` on every plugin process except the first. Otherwise a hanging plugin would keep Node from
       // exiting after the client was closed.
       if (hasRun) {

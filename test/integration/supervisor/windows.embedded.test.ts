@@ -47,6 +47,16 @@ describe('on Windows', () => {
     expect((await program.finished).errors).toMatch(/\/c .*npm\.cmd.*token/);
   });
 
+  test('a credential plugin whose arguments cmd.exe cannot take is a configuration error', async () => {
+    const kubeconfig = directory('kubeconfig');
+    const exec = { command: 'npm', args: ['two\nlines'] };
+    await writeFile(kubeconfig, kubeconfigOf({ server: fixture().cluster.url }, { exec }));
+    const program = Program.start(['ls', '--kubeconfig', kubeconfig], await withBatchFile(3));
+    const { code, errors } = await program.finished;
+    expect(errors).toMatch(/npm.*cannot contain line breaks/s);
+    expect(code).toBe(78);
+  });
+
   describe('a credential plugin', () => {
     /** Runs `ls` in a directory that contains this file, and returns its stderr. */
     async function lsBeside(file: string, exec: object, path = directory()): Promise<string> {
