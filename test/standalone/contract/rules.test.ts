@@ -12,17 +12,14 @@ test('each rule is decided at each entry point', () => {
   expect(CELLS.filter(({ decision }) => !decision).map(titleOf)).toEqual([]);
 });
 
-test.each([
-  ['limit', /^docs\/.*\.md$|README\.md$/],
-  ['test', /test/i],
-])('each %s that the table quotes exists', (is, files) => {
+test('each test that the table names exists', () => {
   const missing = CELLS.flatMap((cell) => {
     const { decision } = cell;
-    if (typeof decision !== 'object' || decision.is !== is) return [];
-    const { file, text } = decision;
-    return files.test(file) && textOf(file).includes(text)
+    if (typeof decision !== 'object' || decision.is !== 'test') return [];
+    const { file, title } = decision;
+    return /test/i.test(file) && textOf(file).includes(title)
       ? []
-      : [`${titleOf(cell)}: "${text}" is not in ${file}`];
+      : [`${titleOf(cell)}: "${title}" is not in ${file}`];
   });
   expect(missing).toEqual([]);
 });

@@ -31,11 +31,17 @@ export type EntryPoint = keyof typeof ENTRY_POINTS;
 /** A column is one kind at one entry point. The entry point alone stands for all its kinds. */
 type Column = EntryPoint | `${EntryPoint}: ${Kind}`;
 
-/** Words of the manual that state the limit, or the title of a test that has a scenario of its own. */
-interface Quote {
-  readonly is: 'limit' | 'test';
+/** The section of the manual that states the limit. `npm run docs` checks that it exists. */
+interface Limit {
+  readonly is: 'limit';
+  readonly section: `${string}.md#${string}`;
+}
+
+/** A test that has a scenario of its own. */
+interface Test {
+  readonly is: 'test';
   readonly file: string;
-  readonly text: string;
+  readonly title: string;
 }
 
 interface Rule {
@@ -45,38 +51,29 @@ interface Rule {
   /** The entry points that pass the rule's scenario. */
   readonly passes: readonly EntryPoint[];
   /** The other cells. They take precedence. */
-  readonly others: Partial<Record<Column, Quote>>;
+  readonly others: Partial<Record<Column, Limit | Test>>;
 }
 
-const limit = (file: string, text: string): Quote => ({ is: 'limit', file, text });
-const guide = (page: string, text: string): Quote => limit(`docs/guides/${page}.md`, text);
-const test = (file: string, text: string): Quote => ({ is: 'test', file, text });
-const sidecarTest = (file: string, text: string): Quote =>
-  test(`test/standalone/sidecar/${file}.test.ts`, text);
-const shedLockTest = (text: string): Quote =>
+const limit = (section: Limit['section']): Limit => ({ is: 'limit', section });
+const test = (file: string, title: string): Test => ({ is: 'test', file, title });
+const sidecarTest = (file: string, title: string): Test =>
+  test(`test/standalone/sidecar/${file}.test.ts`, title);
+const shedLockTest = (title: string): Test =>
   test(
     'clients/java/shedlock/src/test/java/dev/leasehold/shedlock/LeaseholdLockProviderTest.java',
-    text,
+    title,
   );
 
 const CLIENTS = ['python', 'python asyncio', 'go', 'java'] as const;
 const COMMANDS = ['exec', 'elect', 'bash'] as const;
 const NODE = ['run', 'acquire', 'NestJS', 'redlock'] as const;
 
-const ACQUIRE_SEES_NO_WORK = guide('stopping-work', 'It does not see work after `acquire`');
-const OWN_CANCELLATION = guide(
-  'clients',
-  'A lock that a Go or asyncio caller cancels by itself is released at once',
-);
-const LEADER_ENDPOINT = guide(
-  'sidecar',
-  'The sidecar cannot see or stop the work of such a leader',
-);
-const OWN_CLIENT = guide('sidecar', 'The sidecar cannot stop your work, or see which thread holds');
-const NO_LOGGER = limit(
-  'docs/reference/telemetry.md',
-  'Without `logger` and `onEvent`, only unexpected events are reported',
-);
+const ACQUIRE_SEES_NO_WORK = limit('docs/guides/stopping-work.md#limits');
+const OWN_CANCELLATION = limit('docs/guides/clients.md#when-the-hold-passes-on');
+const LEADER_ENDPOINT = limit('docs/guides/sidecar.md#elections');
+const OWN_CLIENT = limit('docs/guides/sidecar.md#how-long-the-lock-is-yours');
+const SHEDLOCK = limit('clients/java/README.md#spring-boot-and-shedlock');
+const NO_LOGGER = limit('docs/reference/telemetry.md#logs-metrics-and-traces');
 const NODE_DURATIONS = test(
   'test/standalone/client/names-durations-and-errors.test.ts',
   'are rejected with a hint if a number without a unit looks like seconds',
@@ -109,7 +106,7 @@ const RULES = {
     others: {
       HTTP: sidecarTest('processes', 'releases its hold after 3 s'),
       '/leader': LEADER_ENDPOINT,
-      ShedLock: limit('clients/java/README.md', 'The lock of a crashed process is free after 3 s'),
+      ShedLock: SHEDLOCK,
     },
   },
   'the crash delay follows work that a shutdown signal has cut short': {
@@ -122,16 +119,16 @@ const RULES = {
       'HTTP: lock': sidecarTest('outcomes', 'the outcome %s passes the lock on after %i s'),
       'HTTP: term': sidecarTest('outcomes', 'the outcome %s passes a term on after %i s'),
       '/leader': sidecarTest('leader-server', 'on shutdown or transfer, keeps the Lease until'),
-      ShedLock: limit('clients/java/README.md', 'its lock is free 3 s later'),
+      ShedLock: SHEDLOCK,
     },
   },
   'a shutdown keeps the hold until the work has ended': {
     kinds: ['lock', 'term'],
     passes: [...NODE, 'lock server', ...COMMANDS, ...CLIENTS],
     others: {
-      acquire: limit('docs/reference/client.md', 'the client waits for your `release()`'),
+      acquire: limit('docs/reference/client.md#holds-without-a-callback'),
       HTTP: sidecarTest('sidecar', 'keeps each held lock until the reported validity ends'),
-      '/leader': guide('elections', 'it waits until its last such response has expired'),
+      '/leader': limit('docs/guides/elections.md#ask-over-http'),
       ShedLock: shedLockTest('aTaskKeepsItsLockAfterLockAtMostForAndItsOverrunIsLogged'),
     },
   },
@@ -140,8 +137,8 @@ const RULES = {
     passes: ['run', ...CLIENTS],
     others: {
       acquire: ACQUIRE_SEES_NO_WORK,
-      NestJS: guide('nestjs', 'Work that it leaves running has no protection'),
-      elect: guide('exec', 'a process that outlives the command gets SIGTERM'),
+      NestJS: limit('docs/guides/nestjs.md#run-a-consumer-in-the-leader'),
+      elect: limit('docs/guides/exec.md#when-the-pipeline-is-cancelled'),
       HTTP: sidecarTest('outcomes', 'is kept without renewals until its process ends'),
       '/leader': LEADER_ENDPOINT,
     },
@@ -156,10 +153,10 @@ const RULES = {
     kinds: ['lock'],
     passes: ['run', 'lock server', 'NestJS', ...CLIENTS],
     others: {
-      acquire: guide('locks', 'A lock of `acquire` is released at once'),
-      redlock: guide('migrate', 'A lock of `acquire` is free for others when its duration ends'),
-      exec: guide('exec', 'The command itself has no time limit'),
-      bash: guide('clients', 'It has no such time at `--atMost`'),
+      acquire: limit('docs/guides/locks.md#limit-the-hold'),
+      redlock: limit('docs/guides/migrate.md#guarantees'),
+      exec: limit('docs/guides/exec.md#run-a-command-under-a-lock'),
+      bash: limit('docs/guides/clients.md#bash'),
       HTTP: sidecarTest('outcomes', 'a lock stays taken for 5 s after atMost'),
       ShedLock: shedLockTest('aTaskKeepsItsLockAfterLockAtMostForAndItsOverrunIsLogged'),
     },
@@ -175,8 +172,8 @@ const RULES = {
     passes: ['run', 'lock server', 'NestJS', 'exec', ...CLIENTS],
     others: {
       acquire: ACQUIRE_SEES_NO_WORK,
-      redlock: guide('migrate', 'the longest wait is `retryCount` times their sum'),
-      bash: guide('clients', 'A `leasehold_run` inside one of the same lock waits for itself'),
+      redlock: limit('docs/guides/migrate.md#redlocks-api'),
+      bash: limit('docs/guides/clients.md#bash'),
       HTTP: OWN_CLIENT,
       ShedLock: shedLockTest('aHeldLockIsSkippedByAllProcessesAndByItsOwnThread'),
     },
@@ -190,7 +187,7 @@ const RULES = {
       acquire: NO_LOGGER,
       'lock server': NO_LOGGER,
       redlock: NO_LOGGER,
-      exec: guide('exec', 'Elsewhere, as under cron, it names only a silent holder'),
+      exec: limit('docs/guides/exec.md#while-it-waits'),
       HTTP: test('test/clients/rules.test.ts', 'a long wait over HTTP is in the log'),
       ShedLock: shedLockTest('aHeldLockIsSkippedByAllProcessesAndByItsOwnThread'),
     },
@@ -212,20 +209,20 @@ const RULES = {
       acquire: NODE_DURATIONS,
       'lock server': NODE_DURATIONS,
       NestJS: NODE_DURATIONS,
-      redlock: guide('migrate', 'has the API of `redlock` 5'),
+      redlock: limit('docs/guides/migrate.md#redlocks-api'),
       HTTP: sidecarTest('requests', 'needs a unit for each duration except 0'),
       '/leader': sidecarTest('requests', 'needs a unit for each duration except 0'),
       python: PYTHON_DURATIONS,
       'python asyncio': PYTHON_DURATIONS,
       go: test('clients/go/accounts_test.go', 'TestDurationWithoutAUnitIsRejectedExceptForAWait'),
-      java: guide('clients', 'does not compile'),
-      ShedLock: limit('clients/java/README.md', 'ShedLock reads `"30"` as 30 milliseconds'),
+      java: limit('docs/guides/clients.md#when-the-lock-is-lost'),
+      ShedLock: SHEDLOCK,
     },
   },
   "the message of a run's error is not stored in its Lease": {
     kinds: ['run'],
     passes: ['run', 'NestJS', ...CLIENTS],
-    others: { HTTP: guide('sidecar', 'The Lease gets `TEXT` only if it is a single name') },
+    others: { HTTP: limit('docs/guides/sidecar.md#scheduled-jobs') },
   },
   'the next holder of a permit has a higher token after an error': {
     kinds: ['permit'],
@@ -245,7 +242,7 @@ export interface Cell {
   readonly kind: Kind;
   readonly isSlow: boolean;
   /** Undefined if the table says nothing. */
-  readonly decision: 'scenario' | Quote | undefined;
+  readonly decision: 'scenario' | Limit | Test | undefined;
 }
 
 /** One cell for each rule and entry point, and each kind that both have. */
