@@ -13,8 +13,8 @@ interface Edit {
 /** A change that removes one safety rule from the code. */
 export interface Mutant extends Edit {
   readonly name: string;
-  /** The safety rule that the mutant removes, quoted from the protocol docs. ` / ` marks an omission in the quote. */
-  readonly rule: string;
+  /** The section of the protocol that states the rule. `npm run docs` checks that it exists. */
+  readonly section: `docs/${string}.md#${string}`;
   /** What goes wrong without the rule. */
   readonly without: string;
   readonly file: string;
@@ -29,7 +29,7 @@ export interface Mutant extends Edit {
 /** The mutants of one part of the protocol, by name. */
 export type Rules = Readonly<Record<string, Omit<Mutant, 'name'>>>;
 
-/** The simulator run, the search or the test that must fail when the mutant is applied. */
+/** The simulator run or the search that must fail when the mutant is applied. */
 export type Evidence =
   | {
       /** The name of a simulator scenario. */
@@ -40,9 +40,7 @@ export type Evidence =
       readonly breaks?: readonly Invariant[];
     }
   /** A program of `npm run explore`. A schedule with at most one deviation must violate an invariant. */
-  | { readonly program: ProgramName }
-  /** The path of a test file. */
-  | { readonly test: string };
+  | { readonly program: ProgramName };
 
 /**
  * Applies the mutant to the sources in `directory`, in memory only. Returns the changed files. Also returns an error

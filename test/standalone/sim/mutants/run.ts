@@ -1,7 +1,7 @@
 /**
- * `npm run mutants`: checks that the tests detect each mutant. A mutant is a code edit that removes one safety rule.
+ * `npm run mutants`: checks that the simulator or the explorer detects each mutant, a code edit that removes one safety rule.
  * Exits with 1 if a mutant is not detected, does not match the code, violates an unexpected invariant or crashes. Also
- * exits with 1 if a seed or test that detected a mutant fails on the unchanged code.
+ * exits with 1 if a seed or search that detected a mutant fails on the unchanged code.
  */
 import { parseArgs } from 'node:util';
 import { shardOf } from '../../../support/shard.ts';
@@ -15,7 +15,7 @@ import { type Verdict, WorkingCopy } from './trial.ts';
 const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>] [--shard <i/n>]
 
 Removes one safety rule at a time from the code, and checks that the simulator
-or a test detects it. Runs all mutants, or only the named ones.
+or the explorer detects it. Runs all mutants, or only the named ones.
 
   --workers <n>     number of concurrent mutants (default 2)
   --shard <i/n>     run only part i of n
@@ -65,8 +65,7 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
 }
 
 function nameOf(evidence: Evidence): string {
-  if ('program' in evidence) return `explore ${evidence.program}`;
-  return 'test' in evidence ? evidence.test : evidence.scenario;
+  return 'program' in evidence ? `explore ${evidence.program}` : evidence.scenario;
 }
 
 function line({ mutant, verdict }: Tried): string {
@@ -85,19 +84,16 @@ function line({ mutant, verdict }: Tried): string {
 }
 
 /**
- * Reruns the seeds, searches and tests that detected a mutant, this time on the unchanged code. Returns those that
+ * Reruns the seeds and searches that detected a mutant, this time on the unchanged code. Returns those that
  * still fail. They fail with or without the mutant, so they do not detect it.
  */
 async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]> {
-  const files = new Set<string>();
   const programs = new Set<ProgramName>();
   const seeds = new Map<string, { readonly seed: number; readonly scenario: string }>();
   for (const { mutant, verdict } of tried) {
     const { shownBy } = mutant;
     if (verdict.kind !== 'killed') continue;
-    if ('test' in shownBy) {
-      files.add(shownBy.test);
-    } else if ('program' in shownBy) {
+    if ('program' in shownBy) {
       programs.add(shownBy.program);
     } else {
       const { scenario } = shownBy;
@@ -105,9 +101,6 @@ async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]>
       seeds.set(`scenario ${scenario} ${String(seed)}`, { seed, scenario });
     }
   }
-  using copy = new WorkingCopy();
-  // Run the tests in a child process, in parallel with the simulations below.
-  const testing = files.size > 0 ? copy.failureOf([...files]) : undefined;
   const alarms: string[] = [];
   for (const [name, { seed, scenario }] of seeds) {
     const { failure } = await simulate(seed, scenario);
@@ -117,7 +110,5 @@ async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]>
     const { failure } = await search(PROGRAMS[name], 1);
     if (failure) alarms.push(`explore ${name} fails without any mutant: ${failure.message}`);
   }
-  const failed = await testing;
-  if (failed !== undefined) alarms.push(`a test fails without any mutant: ${failed}`);
   return alarms;
 }

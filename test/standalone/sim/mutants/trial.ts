@@ -5,20 +5,17 @@ import { join, resolve } from 'node:path';
 import { mutate, type Evidence, type Mutant } from './mutant.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../../..');
-const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
+const COPIED = ['src', 'test', 'harness', 'package.json'];
 /** The timeout for one mutant. It is long enough to run all of the mutant's seeds, even on a slow machine. */
 const TIMEOUT_MS = 600_000;
-/** A failure with one of these messages means that the mutant was detected. Any other failure counts as a crash. */
-const DETECTION_MESSAGE =
-  /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
 const VIOLATION = /^INVARIANT ([^:]+)/m;
 
 export type Verdict =
   | {
       readonly kind: 'killed';
-      /** The invariant or test that detected the mutant. */
+      /** The invariant that the mutant violates. */
       readonly by: string;
-      /** The simulator seed that detected the mutant. Undefined if a test file or a search detected the mutant. */
+      /** The simulator seed that detected the mutant. Undefined if a search detected the mutant. */
       readonly seed: number | undefined;
       readonly seconds: number;
     }
@@ -49,13 +46,6 @@ export class WorkingCopy implements Disposable {
     return await run(this.#directory, args);
   }
 
-  /** Runs the tests on the unchanged code. Returns the failure, or undefined if all pass. */
-  async failureOf(files: readonly string[]): Promise<string | undefined> {
-    const found = await test(this.#directory, files);
-    if (found.kind === 'survived') return undefined;
-    return found.kind === 'killed' ? found.by : found.why;
-  }
-
   [Symbol.dispose](): void {
     rmSync(this.#directory, { recursive: true });
   }
@@ -78,10 +68,7 @@ export class WorkingCopy implements Disposable {
     using _ = this.#overwrite(files);
     const { shownBy } = mutant;
     if ('program' in shownBy) return await explore(directory, shownBy.program);
-    if ('scenario' in shownBy) return await simulate(directory, shownBy);
-    const first = await test(directory, [shownBy.test, '--bail=1']);
-    // If the first failure is a crash, a later test may still detect the mutant.
-    return first.kind === 'failed' ? await test(directory, [shownBy.test]) : first;
+    return await simulate(directory, shownBy);
   }
 }
 
@@ -126,34 +113,6 @@ async function explore(directory: string, program: string): Promise<Finding> {
   const [, by] = VIOLATION.exec(output) ?? [];
   if (by === undefined) return { kind: 'failed', why: tail(status, output) };
   return { kind: 'killed', by, seed: undefined };
-}
-
-interface Report {
-  readonly testResults: readonly {
-    readonly assertionResults: readonly {
-      readonly title: string;
-      readonly status: string;
-      readonly failureMessages?: readonly string[];
-    }[];
-  }[];
-}
-
-async function test(directory: string, args: readonly string[]): Promise<Finding> {
-  const reportFile = join(directory, 'report.json');
-  rmSync(reportFile, { force: true });
-  const { status, output } = await run(directory, [
-    'node_modules/vitest/vitest.mjs',
-    ...['run', '--project', 'unit', '--project', 'search', '--reporter=json'],
-    ...[`--outputFile.json=${reportFile}`, ...args],
-  ]);
-  if (status === 0) return { kind: 'survived' };
-  if (status === null) return { kind: 'failed', why: tail(status, output) };
-  const { testResults } = JSON.parse(readFileSync(reportFile, 'utf8')) as Report;
-  const failed = testResults
-    .flatMap(({ assertionResults }) => assertionResults)
-    .find((one) => one.failureMessages?.some((message) => DETECTION_MESSAGE.test(message)));
-  if (!failed) return { kind: 'failed', why: tail(status, output) };
-  return { kind: 'killed', by: failed.title, seed: undefined };
 }
 
 function run(

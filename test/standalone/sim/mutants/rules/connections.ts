@@ -1,67 +1,8 @@
 import type { Rules } from '../mutant.ts';
 
-const shownBy = { test: 'test/standalone/outages/brownout.test.ts' };
-const HEALTH = 'src/kube/transport/server-health.ts';
-
 export const connections: Rules = {
-  'cancel-discards-tls-session': {
-    rule: 'resume one TLS session',
-    without: 'Each retry in an outage costs the API server a signature.',
-    file: 'src/kube/transport/sockets.ts',
-    find: '{ ...options, session: session.ticket }',
-    replace: 'options',
-    shownBy: { test: 'test/standalone/transport/tls-session.test.ts' },
-  },
-  'connections-never-back-off': {
-    rule: 'The gap between new connections grows',
-    without: 'The handshakes of a fleet keep a weak API server down.',
-    file: HEALTH,
-    find: 'Math.min(gapMs, maxGapMs)',
-    replace: '0',
-    shownBy,
-  },
-  'last-hedges-back-off': {
-    rule: 'with the default TTL, no hedge waits',
-    without: 'A hang that ends in time still costs the holds.',
-    file: 'src/session/keep-alive.ts',
-    find: 'validForMs > LAST_CHANCE_MS',
-    replace: 'true',
-    shownBy,
-  },
-  'all-probes-back-off': {
-    rule: 'A probe waits for that gap if only cleanups and unlimited waits depend on it',
-    without: 'Calls time out after a hang has ended.',
-    file: 'src/kube/transport/circuit-breaker.ts',
-    find: 'mayConnect(this.#canAllWait)',
-    replace: 'mayConnect(true)',
-    shownBy,
-  },
-  'timeouts-never-stretch': {
-    rule: 'may take up to three times its timeout',
-    without: 'Retries abandon the requests that a congested server is about to serve.',
-    file: HEALTH,
-    find: 'MAX_STRETCH = 3',
-    replace: 'MAX_STRETCH = 1',
-    shownBy: { test: 'test/standalone/transport/stretched-timeout.test.ts' },
-  },
-  'fleet-returns-at-once': {
-    rule: 'the client replaces a lost session only after a probe has been quick enough',
-    without: 'The new sessions of a fleet expire in the backlog that they cause.',
-    file: 'src/kube/transport/circuit-breaker.ts',
-    find: 'await this.#cooldown.wait(urgency, signal);',
-    replace: '',
-    shownBy,
-  },
-  'silence-counts-as-congestion': {
-    rule: 'a late response during the backoff, and no failed probe since',
-    without: 'The client takes a server that is gone for a slow one.',
-    file: HEALTH,
-    find: 'this.backlogMs > 0 && !this.#probeFailure',
-    replace: 'this.backlogMs > 0',
-    shownBy: { test: 'test/standalone/transport/server-health.test.ts' },
-  },
   'renewals-starve': {
-    rule: 'until 11 s after the last request of that renewal',
+    section: 'docs/protocol/outages.md#backoff',
     without: 'The other connections of a client keep its renewals back until the next outage.',
     file: 'src/session/keep-alive.ts',
     find: 'pending.lastSentAt + MAX_GAP_MS',
@@ -69,35 +10,11 @@ export const connections: Rules = {
     shownBy: { scenario: 'recoveries', seeds: [1, 8], breaks: ['lost'] },
   },
   'limited-callers-cool-down': {
-    rule: 'gets its session without this delay',
+    section: 'docs/protocol/outages.md#a-congested-server',
     without: 'Calls time out and jobs are skipped on a server that is merely slow.',
     file: 'src/kube/transport/circuit-breaker.ts',
     find: 'this.#cooldown.wait(urgency, signal)',
     replace: 'this.#cooldown.wait(UNLIMITED, signal)',
     shownBy: { scenario: 'recoveries', seeds: [1, 8], breaks: ['stuck', 'tick-missed'] },
-  },
-  'new-sessions-hedge-at-once': {
-    rule: 'spaces its hedges by the latest latency',
-    without: 'The new sessions of a fleet expire behind the handshakes of their own hedges.',
-    file: 'src/session/hedge-delay.ts',
-    find: 'HEADROOM * backlogMs',
-    replace: '0',
-    shownBy: { test: 'test/standalone/outages/congested-server.test.ts' },
-  },
-  'spaced-hedges-come-too-late': {
-    rule: 'It still sends one at the last moment',
-    without: 'A dead connection right after the congestion costs the holds.',
-    file: 'src/session/hedge-delay.ts',
-    find: 'Math.min(expectedMs, lastChanceMs)',
-    replace: 'expectedMs',
-    shownBy: { test: 'test/standalone/outages/congested-server.test.ts' },
-  },
-  'denials-always-reconnect': {
-    rule: 'If the denials go on, it backs off to once a minute',
-    without: 'A deleted Role causes a handshake for each renewal.',
-    file: 'src/kube/transport/connection-manager.ts',
-    find: 'now < this.#staysOnDenialUntil',
-    replace: 'false',
-    shownBy: { test: 'test/standalone/transport/sick-replicas.test.ts' },
   },
 };

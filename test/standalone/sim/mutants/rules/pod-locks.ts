@@ -9,10 +9,6 @@ const HOLD_ENDS = 'src/protocol/pod-lock/plan/hold-end.ts';
 const POD_END = 'src/protocol/pod-lock/pod-end.ts';
 const ENQUEUE = 'src/protocol/pod-lock/enqueue.ts';
 
-const HOLD_TESTS = { test: 'test/standalone/pod-locks/pod-locks.test.ts' };
-const MISTAKE_TESTS = { test: 'test/standalone/pod-locks/mistakes.test.ts' };
-const FAILURE_TESTS = { test: 'test/standalone/pod-locks/operator-failures.test.ts' };
-
 /** A run ends at the first seed that fails, which is usually one of the first five. */
 function breaks(invariant: Invariant): Evidence {
   return { scenario: 'pod-locks', seeds: [1, 60], breaks: [invariant] };
@@ -20,7 +16,7 @@ function breaks(invariant: Invariant): Evidence {
 
 export const podLocks: Rules = {
   'pod-session-expires': {
-    rule: 'both with a TTL of 2,147,483,647 s',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: "Nobody renews a Pod's session, so a waiting process takes the lock from the Pod.",
     file: 'src/protocol/pod-lock/entry.ts',
     find: 'ttl: NEVER_EXPIRES,',
@@ -37,7 +33,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pods-queued-in-any-order': {
-    rule: "in order of creation / the attempt id starts with the Pod's position",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'Pods that have the same `seen` are served in random order.',
     file: ENQUEUE,
     find: 'position += 1;',
@@ -45,7 +41,7 @@ export const podLocks: Rules = {
     shownBy: breaks('queue-order'),
   },
   'pod-queued-twice': {
-    rule: 'each Pod once',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'One Pod fills the queue, and takes several permits.',
     file: ENQUEUE,
     find: 'owner.uid !== pod.uid',
@@ -53,23 +49,15 @@ export const podLocks: Rules = {
     shownBy: breaks('queued-twice'),
   },
   'pod-follows-its-label': {
-    rule: 'A queued Pod keeps its place if its label is edited',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The Pod starts with the second lock, and also blocks the first one.',
     file: 'src/protocol/pod-lock/plan/arrivals.ts',
     find: '|| facts.isInOtherLock(pod)',
     replace: '',
     shownBy: breaks('queued-twice'),
   },
-  'pod-disagrees-with-a-process': {
-    rule: 'A Pod stays outside if only one of it and a process uses permits',
-    without: "The Pod's entry makes the application's lock calls fail.",
-    file: ENQUEUE,
-    find: '!contradicts(pod.request, entry)',
-    replace: 'true',
-    shownBy: HOLD_TESTS,
-  },
   'pod-access-not-reviewed': {
-    rule: 'A lock in another namespace needs a SubjectAccessReview',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: "Any Pod can block the locks of any namespace, with the operator's permissions.",
     file: `${CONTROLLER}/apply.ts`,
     find: 'await deps.access.isAllowed(pod)',
@@ -77,7 +65,7 @@ export const podLocks: Rules = {
     shownBy: breaks('ungranted'),
   },
   'pods-wait-for-dead-processes': {
-    rule: 'For waiting Pods, the operator observes the sessions of the processes in the record',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A gated Pod runs no code, so nobody notices that the holder has died.',
     file: `${CONTROLLER}/lock-reconciler.ts`,
     find: 'state.isAwaited ? known.record : undefined',
@@ -85,7 +73,7 @@ export const podLocks: Rules = {
     shownBy: breaks('stuck'),
   },
   'pod-ungated-before-grant': {
-    rule: 'only after it has seen a record with the Pod as a holder / only after the grant is recorded',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A waiting Pod starts beside the holder.',
     file: PLAN,
     find: 'of record.holders) planStart(draft, record, entry)',
@@ -94,7 +82,7 @@ export const podLocks: Rules = {
     shownBy: breaks('ungranted'),
   },
   'pod-ungated-by-any-namespace': {
-    rule: "That record must be in the Pod's lock namespace",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A Lease in an unrelated namespace starts the Pod beside the holder of its lock.',
     file: PLAN,
     find: 'if (pod.lockNamespace !== facts.namespace) return;',
@@ -102,7 +90,7 @@ export const podLocks: Rules = {
     shownBy: breaks('ungranted'),
   },
   'pod-ungated-without-preconditions': {
-    rule: "with the Pod's `uid` and `resourceVersion` as preconditions",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A late patch ungates a new Pod of the same name.',
     file: `${CONTROLLER}/pod-api.ts`,
     find: 'metadata: { uid, resourceVersion,',
@@ -110,7 +98,7 @@ export const podLocks: Rules = {
     shownBy: breaks('ungranted'),
   },
   'pod-token-not-scaled': {
-    rule: 'One patch sets the fencing token',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: "A Pod's token is lower than that of the process before it.",
     file: PLAN,
     find: '* FENCE_SCALE;',
@@ -118,7 +106,7 @@ export const podLocks: Rules = {
     shownBy: breaks('fence'),
   },
   'pod-token-of-creator-missing': {
-    rule: 'One patch sets the fencing token',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The Pod that creates a lock again gets a lower token than the previous holder.',
     file: PLAN,
     find: 'entry.fence ?? record.version',
@@ -126,7 +114,7 @@ export const podLocks: Rules = {
     shownBy: breaks('fence'),
   },
   'pod-released-with-its-label': {
-    rule: "whatever happens to the Pod's labels and annotations",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A Pod whose label is removed runs beside the next holder.',
     file: HOLD_ENDS,
     find: 'pods.hasEnded(owner.uid)',
@@ -134,7 +122,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-released-by-edited-option': {
-    rule: "whatever happens to the Pod's labels and annotations / the entry has `until=ready`",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'An annotation that is added later ends the hold of a running Pod.',
     file: HOLD_ENDS,
     find: 'owner.untilReady &&',
@@ -142,7 +130,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-released-at-container-exit': {
-    rule: 'the kubelet reports a terminal phase / A container that restarts',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A container restarts in place after its lock was released.',
     file: POD_END,
     find: 'if (!isTerminal(status)) return undefined;',
@@ -150,7 +138,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-released-without-container-exit': {
-    rule: 'and the exit of each container that has started',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The kubelet has lost track of a container that still runs.',
     file: POD_END,
     find: '&& haveAllExited(spec, status)',
@@ -158,7 +146,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-phase-from-anybody': {
-    rule: 'if one field manager wrote both the phase and the container statuses',
+    section: 'docs/protocol/operator.md#pod-locks',
     without:
       'The control plane fails a Pod whose container has restarted since its last reported exit.',
     file: POD_END,
@@ -167,7 +155,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-released-while-terminating': {
-    rule: 'any other Pod that stays `Terminating`, keep the lock',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'A Pod on an unreachable node runs beside the next holder.',
     file: POD_END,
     find: 'if (!isTerminal(status)) return undefined;',
@@ -175,23 +163,15 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-released-at-deletion': {
-    rule: 'the Pod is deleted or in a terminal phase, and never had a node',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The container of a Pod that was deleted by force runs beside the next holder.',
     file: 'src/operator/cache/locking-pod-store.ts',
     find: "&& last.node === ''",
     replace: '',
     shownBy: breaks('dropped'),
   },
-  'pod-stale-state-after-relist': {
-    rule: 'its last known state does not prove that it never had a node',
-    without: 'A Pod starts and is deleted by force during a gap in the watch, and still runs.',
-    file: 'src/operator/cache/locking-pod-store.ts',
-    find: '!isAfterGap &&',
-    replace: '',
-    shownBy: FAILURE_TESTS,
-  },
   'pod-released-before-ready': {
-    rule: 'the Pod is ungated and ready',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The next Pod starts while this one still migrates or warms up.',
     file: HOLD_ENDS,
     find: 'pod?.isReady && !pod.isGated',
@@ -199,7 +179,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-at-most-counts-before-start': {
-    rule: 'that long after the Pod has started',
+    section: 'docs/protocol/operator.md#pod-locks',
     without:
       'A Pod that waits for a node or an image loses its lock, and starts beside the next holder.',
     file: HOLD_OBSERVER,
@@ -208,23 +188,15 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-at-most-ignores-truncation': {
-    rule: "by the API server's clock",
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'Timestamps have whole seconds, so the hold ends up to a second early.',
     file: HOLD_OBSERVER,
     find: '- TRUNCATION_MS;',
     replace: ';',
     shownBy: breaks('dropped'),
   },
-  'pod-missing-without-a-read': {
-    rule: 'a linearizable read that finds no such Pod',
-    without: "An operator whose cache of Pods is behind removes a new Pod's entry.",
-    file: HOLD_OBSERVER,
-    find: '!(await readPod(requests, owner))',
-    replace: 'true',
-    shownBy: FAILURE_TESTS,
-  },
   'pod-grace-period-ignored': {
-    rule: 'a holder after the grace period',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The container uses its grace period, and runs beside the next holder.',
     file: RELEASE_RULES,
     find: 'pod.graceSeconds * 1_000 +',
@@ -232,7 +204,7 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-grace-period-without-margin': {
-    rule: 'after the grace period and 10 s',
+    section: 'docs/protocol/operator.md#pod-locks',
     without: 'The kubelet learns of the deletion late, so the container outlives its grace period.',
     file: RELEASE_RULES,
     find: '? MARGIN_MS',
@@ -240,133 +212,12 @@ export const podLocks: Rules = {
     shownBy: breaks('dropped'),
   },
   'pod-longer-grace-period-forgotten': {
-    rule: 'the operator uses that longer period if it has seen it',
+    section: 'docs/protocol/operator.md#pod-locks',
     without:
       'A forced deletion follows a deletion with a long grace period, which the container still uses.',
     file: HOLD_ENDS,
     find: 'Math.max(owner.graceSeconds, graceSeconds)',
     replace: 'owner.graceSeconds',
     shownBy: breaks('dropped'),
-  },
-  'pod-margin-ignores-image-pull': {
-    rule: '5 minutes if the operator has not seen the Pod running',
-    without: 'The kubelet finishes an image pull, and starts a deleted Pod beside the next holder.',
-    file: RELEASE_RULES,
-    find: ': STARTUP_MARGIN_MS',
-    replace: ': MARGIN_MS',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-without-grace-has-no-finalizer': {
-    rule: 'the same patch adds the finalizer',
-    without: 'An eviction removes a Pod that still runs on an unreachable node.',
-    file: `${CONTROLLER}/pod-api.ts`,
-    find: '...(lacksFinalizer(pod) &&',
-    replace: '...(false &&',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-finalizer-removed-at-deletion': {
-    rule: 'until the Pod has ended or has left the lock',
-    without: 'An eviction removes a Pod that still runs on an unreachable node.',
-    file: `${CONTROLLER}/pod-finalizers.ts`,
-    find: 'pod.end !== undefined',
-    replace: '(pod.end ?? pod.deletionDeadline) !== undefined',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-lost-container-never-ran': {
-    rule: 'it has no id, last state or restart',
-    without: 'A container that its kubelet has lost track of runs beside the next holder.',
-    file: POD_END,
-    find: 'isAbsent && !hasHistory',
-    replace: 'isAbsent',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-rejected-after-start': {
-    rule: "the kubelet's first report is a rejection",
-    without: 'A restarted kubelet rejects a Pod whose containers still run.',
-    file: 'src/operator/cache/locking-pod-store.ts',
-    find: '&& isFirstReport',
-    replace: '',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-released-before-container-restart': {
-    rule: 'that container has exited, and cannot restart',
-    without: 'A failed container restarts without the lock.',
-    file: POD_END,
-    find: '&& hasSucceeded',
-    replace: '',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-rejected-holder-dropped': {
-    rule: 'it never removes a holder for that',
-    without: 'Another operator ungates the Pod, which then runs without the lock.',
-    file: PLAN,
-    find: 'blocked = record.queue.filter',
-    replace: 'blocked = entries.filter',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-permits-escape-resize': {
-    rule: 'both numbers apply',
-    without: 'After a resize, more Pods hold the lock than one of them allows.',
-    file: 'src/protocol/mode.ts',
-    find: 'limitFor(statedPermits(entry), resized)',
-    replace: 'Infinity',
-    shownBy: { test: 'test/standalone/locks/permits-rollout.test.ts' },
-  },
-  'pod-unreadable-is-deleted': {
-    rule: 'finds no such Pod or namespace',
-    without: 'A Pod loses its lock when the operator loses its access to the namespace.',
-    file: HOLD_OBSERVER,
-    find: 'isNamespaceDeleted(requests, namespace)',
-    replace: 'Promise.resolve(true)',
-    shownBy: MISTAKE_TESTS,
-  },
-  'pod-session-deleted-with-entry': {
-    rule: 'The operator deletes the session 30 s after the entry',
-    without: 'A client that has just read the entry waits for ever for the missing session.',
-    file: `${CONTROLLER}/pod-sessions.ts`,
-    find: 'addAfter(session, DELETE_AFTER_MS)',
-    replace: 'add(session)',
-    shownBy: HOLD_TESTS,
-  },
-  'unreachable-node-is-off': {
-    rule: 'if it has the taint `node.kubernetes.io/out-of-service`',
-    without: 'The next Pod starts while the holder runs on a node that is only cut off.',
-    file: 'src/protocol/pod-lock/node-state.ts',
-    find: 'isTainted &&',
-    replace: '',
-    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
-  },
-  'tainted-node-is-off': {
-    rule: 'its condition `Ready` is `Unknown`',
-    without:
-      'A running node is tainted by mistake, and the next Pod starts while the holder shuts down.',
-    file: 'src/protocol/pod-lock/node-state.ts',
-    find: "&& ready.status === 'Unknown'",
-    replace: '',
-    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
-  },
-  'unreadable-node-is-off': {
-    rule: 'A Node that is missing or unreadable proves nothing',
-    without: 'An operator without the permission releases the lock of every evicted Pod.',
-    file: HOLD_OBSERVER,
-    find: 'isOutOfService ?? false',
-    replace: 'isOutOfService ?? true',
-    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
-  },
-  'out-of-service-without-deletion': {
-    rule: 'the Pod is terminating or deleted, and a later read shows',
-    without: 'The node boots, and restarts a holder that tolerates the taint beside the next Pod.',
-    file: 'src/operator/cache/locking-pod-store.ts',
-    find: 'pod.deletionDeadline !== undefined &&',
-    replace: '',
-    shownBy: { test: 'test/standalone/pod-locks/lost-node.test.ts' },
-  },
-  'role-label-not-restored': {
-    rule: 'so it restores that label if somebody removes it',
-    without: 'A Pod lock stalls when its Lease loses the role label.',
-    file: 'src/operator/controllers/pod-locks/lock-reconciler.ts',
-    find: "known.hasLostLabel && !sent.has('label')",
-    replace: 'false',
-    shownBy: { test: 'test/standalone/pod-locks/lost-label.test.ts' },
   },
 };

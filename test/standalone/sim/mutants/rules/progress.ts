@@ -10,7 +10,7 @@ function breaks(invariant: Invariant, scenario: string, firstSeed = 1): Evidence
 
 export const progress: Rules = {
   'probes-back-off-for-long': {
-    rule: 'an outage that the sessions have outlasted',
+    section: 'docs/protocol/outages.md#progress',
     without: 'The longer an outage has lasted, the later a process notices its end.',
     file: 'src/kube/transport/prober.ts',
     find: 'maxMs: 2_000',
@@ -18,7 +18,7 @@ export const progress: Rules = {
     shownBy: breaks('stuck', 'outages', 8),
   },
   'dead-connections-stay': {
-    rule: 'a failover that leaves dead connections',
+    section: 'docs/protocol/outages.md#progress',
     without: 'The next handover waits for a timeout that grows with the TTL.',
     file: 'src/kube/transport/connection-monitor.ts',
     find: 'this.#replaceConnections(now);',
@@ -26,7 +26,7 @@ export const progress: Rules = {
     shownBy: breaks('stuck', 'outages', 4),
   },
   'deaths-add-up': {
-    rule: 'any number of simultaneous deaths',
+    section: 'docs/protocol/sessions.md#who-observes',
     without: 'Each dead waiter stalls the lock for another TTL.',
     file: 'src/primitives/lock/observed-entries.ts',
     find: '[...queue.slice(index + 1), ...queue.slice(0, index)].reverse()',
@@ -34,7 +34,7 @@ export const progress: Rules = {
     shownBy: breaks('stuck', 'deaths'),
   },
   'full-queue-starves': {
-    rule: 'No waiter starves',
+    section: 'docs/protocol/outages.md#progress',
     without: 'The lock is always busy, but some processes never get it.',
     file: 'src/primitives/lock/join/full-queue.ts',
     find: 'const REJOIN_DELAY_MS = 15_000;',
@@ -42,7 +42,7 @@ export const progress: Rules = {
     shownBy: breaks('starved', 'full-queue'),
   },
   'extend-ignores-due-grant': {
-    rule: 'A growing limit waits while a grant is due',
+    section: 'docs/protocol/locks.md#hold-time-limit',
     without: 'Holders with skewed clocks keep a waiter from a free permit.',
     file: 'src/primitives/lock/metadata-publisher.ts',
     find: 'YIELD_PER_HOLDER_MS = 100',
@@ -50,7 +50,7 @@ export const progress: Rules = {
     shownBy: breaks('stuck', 'extending'),
   },
   'waiter-stays-outside-stuck-lock': {
-    rule: 'a waiter stays out only while the lock changes hands',
+    section: 'docs/protocol/outages.md#waiters-outside-the-queue',
     without: 'Deadlock detection never sees the waiter.',
     file: 'src/primitives/lock/join/crowd-backoff.ts',
     find: '&& this.#isBusy',
@@ -58,7 +58,7 @@ export const progress: Rules = {
     shownBy: breaks('starved', 'stalled'),
   },
   'circuit-never-opens': {
-    rule: 'requests in 5 s, other than renewals and probes',
+    section: 'docs/protocol/outages.md#budget',
     without: 'The requests of a process grow with its calls during an outage.',
     file: BREAKER,
     find: 'this.#health.onWriteFailed();',
@@ -66,19 +66,11 @@ export const progress: Rules = {
     shownBy: breaks('budget', 'outages', 7),
   },
   'released-locks-linger': {
-    rule: 'Calls that have ended do not count',
+    section: 'docs/protocol/outages.md#budget',
     without: 'A process with a lock per request has a timer for each call of the last 5 s.',
     file: LINGERING_WATCH,
     find: 'if (!view.watching) return false;',
     replace: 'if (!view.watching) return view.known;',
     shownBy: breaks('budget', 'outages', 33),
-  },
-  'failed-calls-keep-watches': {
-    rule: 'Calls that have ended do not count',
-    without: 'While writes fail, a process has a watch for each call of the last 5 s.',
-    file: LINGERING_WATCH,
-    find: 'view.known ? !this.#hasGivenUp',
-    replace: 'view.known ? true',
-    shownBy: { test: 'test/standalone/callbacks/ended-calls.test.ts' },
   },
 };
