@@ -1,4 +1,3 @@
-import { linked } from '../util/abort.ts';
 import { abortListeners } from '../util/abort-listeners.ts';
 
 /** A lock, term, job run or shard. Reading `valid` checks the clock, and aborts the work if the time has run out. */
@@ -53,8 +52,6 @@ export class AbortSource {
     const signals = AbortSource.relevant(sources).map(
       (source) => (source.#controller ??= new AbortController()).signal,
     );
-    // jsdom has `any()` only since version 26.
-    if (!Reflect.has(AbortSignal, 'any')) return linked(signals).signal;
     const derived = AbortSignal.any(signals);
     // Until its first listener, Node only polls the inputs of this signal. It would miss the abort of a collected input.
     const listener = (): void => undefined;

@@ -14,7 +14,7 @@ export async function outlastRequests(
   if (delayMs <= 0) return;
   const timeStopped = new AbortController();
   // A test that awaits `close()` without advancing its virtual time must not hang.
-  void deps.untilTimeStops?.().then(() => timeStopped.abort());
+  void deps.clock.untilStopped?.().then(() => timeStopped.abort());
   const end = linked([timeStopped.signal, signal]);
   await pause(deps.clock, delayMs, end.signal).finally(end.unlink);
 }

@@ -24,9 +24,9 @@ export function explainExit(reason: string): void {
 }
 
 /** Warns if the process exits before `closing` has resolved, as it does if a framework exits on the same signal. */
-export function warnIfInterrupted(closing: Promise<void>, isUsingLeases: () => boolean): void {
+export function warnIfInterrupted(closing: Promise<void>, isPremature: () => boolean): void {
   const warn = (): void => {
-    if (exitState().isExplained || !isUsingLeases()) return;
+    if (exitState().isExplained || !isPremature()) return;
     const message = `the process exits before close() has finished, so its locks and terms may stay held until their TTL: await close() in the shutdown hook of your framework, before process.exit(); ${GUIDE}`;
     printBeforeExit(message);
   };

@@ -21,13 +21,13 @@ export function systemClock(): Clock {
   let uptimeSkew = uptime() * 1_000 - performance.now();
   const here = outsideOfWork(() => new AsyncResource('leasehold'));
   const background = <T>(task: () => T): T => here.runInAsyncScope(task);
-  const schedule = (delay: number, task: () => void, isUnref: boolean): (() => void) => {
+  const schedule: Clock['schedule'] = (delay, task, options) => {
     const due = performance.now() + delay;
     let timer: NodeJS.Timeout;
     const wait = (left: number): void => {
       // Clamp the delay: Node replaces a delay above `MAX_TIMER_MS` with 1 ms, and warns about a negative one.
       timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
-      if (isUnref) timer.unref();
+      if (options?.unref) timer.unref();
     };
     const fire = (): void => {
       // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task could run before the
@@ -56,7 +56,6 @@ export function systemClock(): Clock {
     },
     // Add the fractional part of the monotonic clock, so that timestamps within the same millisecond differ.
     wall: () => Date.now() + (performance.now() % 1),
-    schedule: (delay, task) => schedule(delay, task, false),
-    scheduleUnref: (delay, task) => schedule(delay, task, true),
+    schedule,
   };
 }

@@ -30,9 +30,12 @@ export async function connectToServer(
   // eslint-disable-next-line prefer-rest-params -- a rest parameter would change the public signature
   checkArguments('connectToServer()', CONNECT_TO_SERVER, arguments, ownerOf);
   const metadata = commonMetadata(options, process.env);
-  const open = (): Promise<Cluster> =>
-    Promise.resolve(clusterOf(server, options.namespace, metadata));
-  return connectTo(open, options, { untilTimeStops: ifTimersAreFake });
+  const open = (): Promise<Cluster> => {
+    const cluster = clusterOf(server, options.namespace, metadata);
+    const clock = { ...cluster.clock, untilStopped: ifTimersAreFake };
+    return Promise.resolve({ ...cluster, clock });
+  };
+  return connectTo(open, options);
 }
 
 /** Resolves only if the test has replaced the timers and does not advance them. `close()` then skips its own waits. */

@@ -69,7 +69,7 @@ export class TestProcess {
     });
     this.name = name;
     this.events = events;
-    this.#host = new VirtualHost(time);
+    this.#host = Object.assign(new VirtualHost(time), { untilStopped: () => time.untilStopped() });
     this.#network = network;
     this.#requests = new DirectRequests(handler, this.#host, handler.tokens.ofUser(name));
     const exitPolicy = exitPolicyOf(options.exitOnStuckWork, () => this.crash());
@@ -82,7 +82,6 @@ export class TestProcess {
         ttl: ttlSeconds(ttl, 'ttl'),
         crashDelayMs: parseCrashDelay(options.crashDelay),
         network: network.of(this.#host),
-        untilTimeStops: () => time.untilStopped(),
       },
       () => undefined,
     );

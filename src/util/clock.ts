@@ -6,14 +6,14 @@ export interface Clock {
   now(): number;
   /** Milliseconds since the epoch, for human-readable timestamps. This clock may jump. */
   wall(): number;
-  /** Calls `task` after `delay` milliseconds. The returned function cancels it. */
-  schedule(delay: number, task: () => void): () => void;
+  /** Calls `task` after `delay` milliseconds. The returned function cancels it. With `unref`, the process may exit before. */
+  schedule(delay: number, task: () => void, options?: { readonly unref: boolean }): () => void;
   /**
-   * Like `schedule()`, but the timer does not keep the process running.
+   * Only for the clock of a user's test: resolves when nothing advances it, so that `close()` does not wait forever.
    *
    * @internal
    */
-  readonly scheduleUnref?: (delay: number, task: () => void) => () => void;
+  readonly untilStopped?: () => Promise<void>;
   /**
    * Runs `task` synchronously, in the same async context as the callbacks of `schedule()`. Without this function, a
    * background task runs in the caller's context.

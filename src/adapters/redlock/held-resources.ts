@@ -1,4 +1,5 @@
 import type { Leasehold } from '../../client/leasehold.ts';
+import type { CloseCause } from '../../client/shutdown.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import { reasonOf } from '../../util/abort.ts';
@@ -64,9 +65,9 @@ export class HeldResources {
    * shutdown by signal waits for the release or the expiry. A call of `close()` may come from the holder, so it leaves
    * the locks behind instead.
    */
-  keepOnClose({ closeListeners }: Leasehold, locks: LockAll): void {
+  keepOnClose({ shutdown }: Leasehold, locks: LockAll): void {
     if (!this.#held.valid) return;
-    const onClose = (cause: 'call' | 'signal'): void => {
+    const onClose = (cause: CloseCause): void => {
       if (cause === 'call') {
         this.#leaveBehind();
         return;
@@ -82,8 +83,8 @@ export class HeldResources {
         )
         .catch(() => undefined);
     };
-    closeListeners.add(onClose);
-    this.#stopListening = () => closeListeners.delete(onClose);
+    shutdown.listeners.add(onClose);
+    this.#stopListening = () => shutdown.listeners.delete(onClose);
   }
 
   /**

@@ -20,7 +20,7 @@ test('a handler that only closes its server lets a request take a lock, and the 
     await once(server.listen(0, '127.0.0.1'), 'listening');
     process.on('SIGTERM', () => server.close());
     let isClosing = false;
-    leasehold.closeListeners.add(() => (isClosing = true));
+    leasehold.shutdown.listeners.add(() => (isClosing = true));
     process.on('beforeExit', () => console.log('idle, closing:', isClosing));
     const leading = leasehold.election('leader').run(({ signal }) => {
       console.log('leads at', server.address().port);

@@ -19,5 +19,5 @@ export async function storeReservation(
   const deps = productionDeps(clock, () => undefined);
   const client = new ClientCore(transport, deps, settings, () => undefined);
   await reserveLock(client.context, { name: leaseName(lock), owner });
-  await client.close();
+  await client.shutdown.close('call');
 }

@@ -29,7 +29,7 @@ it.each<[string, (lock: Lock) => Promise<unknown>, string[]]>([
   async (_, end, holders) => {
     const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
     const { leasehold, events } = cluster.process('a');
-    const stopListening = releaseOnSignals(leasehold, ['SIGTERM']);
+    const stopListening = releaseOnSignals(leasehold.shutdown, ['SIGTERM']);
     const onError = vi.fn();
     const lock = await new Redlock(leasehold).on('error', onError).acquire(['x', 'y'], 60_000);
     const other = await leasehold.lock('other').acquire();
@@ -50,6 +50,6 @@ it.each<[string, (lock: Lock) => Promise<unknown>, string[]]>([
     await cluster.advance('1s');
     expect(cluster.holders('x')).toEqual(holders);
     expect(kill).toHaveBeenCalledExactlyOnceWith(process.pid, 'SIGTERM');
-    expect(leasehold.closeListeners.size).toBe(0);
+    expect(leasehold.shutdown.listeners.size).toBe(0);
   },
 );

@@ -29,7 +29,7 @@ describe.each(ACQUIRES)('after a shutdown signal, %s from acquire()', (_, acquir
 
   it('aborts its signal, and passes on when it is released', async () => {
     const { cluster, client, held, hasPassedAfter } = await holding();
-    const closed = client.closeBy('signal');
+    const closed = client.shutdown.close('signal');
     expect(await hasPassedAfter(3_000)).toBe(false);
     expect(held.signal.aborted).toBe(true);
     void held[Symbol.asyncDispose]();
@@ -39,7 +39,7 @@ describe.each(ACQUIRES)('after a shutdown signal, %s from acquire()', (_, acquir
 
   it('passes on after 5 s without a release, and is named', async () => {
     const { process, client, hasPassedAfter } = await holding();
-    void client.closeBy('signal');
+    void client.shutdown.close('signal');
     expect(await hasPassedAfter(4_900)).toBe(false);
     expect(await hasPassedAfter(200)).toBe(true);
     const waits = process.events.flatMap((one) => (one.type === 'close-waits' ? one.work : []));
@@ -52,14 +52,14 @@ describe.each(ACQUIRES)('after a shutdown signal, %s from acquire()', (_, acquir
       .election('other')
       .run(({ signal }) => untilAborted(signal).then(() => sleep(9_000)));
     await cluster.advance('1s');
-    void client.closeBy('signal');
+    void client.shutdown.close('signal');
     expect(await hasPassedAfter(8_900)).toBe(false);
     expect(await hasPassedAfter(200)).toBe(true);
   });
 
   it('stays held until close() if the application handles the signal', async () => {
     const { client, hasPassedAfter } = await holding();
-    void client.closeBy('handled-signal');
+    void client.shutdown.close('handled-signal');
     expect(await hasPassedAfter(60_000)).toBe(false);
     void client.close();
     expect(await hasPassedAfter(100)).toBe(true);
@@ -67,7 +67,7 @@ describe.each(ACQUIRES)('after a shutdown signal, %s from acquire()', (_, acquir
 
   it('does not delay the close once it is lost', async () => {
     const { cluster, process, client, held } = await holding();
-    const closed = client.closeBy('handled-signal');
+    const closed = client.shutdown.close('handled-signal');
     process.disconnect();
     await cluster.settled(closed);
     expect(held).toMatchObject({ valid: false });
@@ -78,7 +78,7 @@ it('a waiting call rejects only after a signal has released an abandoned lock', 
   const { cluster, client, lock, holders } = start();
   await cluster.settled(lock.acquire());
   const waiting = lock.acquire().catch(holders);
-  void client.closeBy('signal');
+  void client.shutdown.close('signal');
   expect(await cluster.settled(waiting)).toEqual([]);
 });
 

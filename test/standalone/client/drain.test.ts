@@ -19,7 +19,7 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
   it('can be taken for 20 s, and then the client closes', async () => {
     const { cluster, client, lock, sleep } = start(server);
     await cluster.settled(lock.run(() => undefined));
-    await cluster.settled(client.drain());
+    await cluster.settled(client.shutdown.drain());
     await cluster.advance('2s');
     expect(await cluster.settled(lock.run(() => sleep(10_000).then(() => 'done')))).toBe('done');
     const { work, isStopped } = longWork();
@@ -40,7 +40,7 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
     const { work, isStopped } = longWork();
     void lock.run(work);
     await cluster.advance(age);
-    void client.drain();
+    void client.shutdown.drain();
     if (expected > 0) await cluster.advance(expected - 100);
     expect(isStopped()).toBe(false);
     await cluster.advance(200);
@@ -52,7 +52,7 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
     const held = await cluster.settled(rival.acquire());
     const waiting = outcomeOf(lock.acquire());
     await cluster.advance('6s');
-    void client.drain();
+    void client.shutdown.drain();
     await cluster.advance('1s');
     await cluster.settled(held.release());
     expect([await waiting, holders()]).toEqual(['CLOSED', []]);
@@ -64,7 +64,7 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
     const { work, isStopped } = longWork();
     void lock.run(work);
     await cluster.advance('1s');
-    void client.drain();
+    void client.shutdown.drain();
     await cluster.advance('2s');
     await cluster.settled(held.release());
     await cluster.advance(4_900);
@@ -76,18 +76,18 @@ describe.each(BACKENDS)('after a signal that the application handles, a lock %s'
   it('from acquire() stays held until its release', async () => {
     const { cluster, client, lock, holders } = start(server);
     const held = await cluster.settled(lock.acquire());
-    void client.drain();
+    void client.shutdown.drain();
     await cluster.advance('25s');
     expect([held.signal.aborted, held.valid]).toEqual([true, true]);
     await cluster.settled(held.release());
-    await cluster.settled(client.untilClosed());
+    await cluster.settled(client.shutdown.closed);
     expect(holders()).toEqual([]);
   });
 });
 
 it('the first lock on a lock server can be taken after the signal', async () => {
   const { cluster, client, lock } = start('orders');
-  await cluster.settled(client.drain());
+  await cluster.settled(client.shutdown.drain());
   expect(await cluster.settled(lock.run(() => 'done'))).toBe('done');
 });
 
@@ -108,7 +108,7 @@ it.each<[string, (client: Leasehold, work: Work) => Promise<unknown>]>([
     cleanUp = await lock.run(({ signal }) => sleep(100).then(() => !signal.aborted));
   });
   await cluster.settled(started.promise);
-  void client.drain();
+  void client.shutdown.drain();
   await cluster.advance(500);
   expect([isStopped(), cleanUp]).toEqual([true, true]);
   await cluster.settled(running);
@@ -117,7 +117,7 @@ it.each<[string, (client: Leasehold, work: Work) => Promise<unknown>]>([
 it('a member leaves its group at once', async () => {
   const { cluster, client } = start();
   await cluster.settled(client.group('workers').join());
-  await cluster.settled(client.drain());
+  await cluster.settled(client.shutdown.drain());
   const others = cluster.process('other').leasehold;
   expect(await cluster.settled(others.group('workers').members())).toEqual([]);
 });
@@ -126,7 +126,7 @@ it('an old wait for a latch ends, and a counter still works', async () => {
   const { cluster, client } = start();
   const waiting = outcomeOf(client.latch('ready', { count: 1 }).wait());
   await cluster.advance('6s');
-  void client.drain();
+  void client.shutdown.drain();
   await cluster.advance(100);
   expect(await waiting).toBe('CLOSED');
   expect(await cluster.settled(outcomeOf(client.counter('orders').add(1)))).toBe('resolved');
@@ -137,7 +137,7 @@ it('close() during the drain waits for a leader that is still stopping', async (
   void client.election('x').run(({ signal }) => untilAborted(signal).then(() => sleep(8_000)));
   await cluster.advance('1s');
   const since = client.clock.now();
-  void client.drain();
+  void client.shutdown.drain();
   await cluster.settled(client.close());
   expect(client.clock.now() - since).toBeGreaterThanOrEqual(8_000);
   expect(cluster.leader('x')).toBeUndefined();
@@ -147,7 +147,7 @@ it('an old lock of redlock cannot be extended, but stays until its duration ends
   const { cluster, client, holders } = start();
   const lock = await cluster.settled(new Redlock(client).acquire(['x'], 10_000));
   await cluster.advance('6s');
-  void client.drain();
+  void client.shutdown.drain();
   await cluster.advance('3s');
   await expect(lock.extend(10_000)).rejects.toThrow(/during shutdown/);
   expect(holders()).toHaveLength(1);

@@ -107,7 +107,7 @@ describe('close() after a wait has failed', () => {
   it('ends at a signal', async () => {
     await using cluster = new TestCluster();
     const { client } = await behindSilentHolder(cluster);
-    client.clock.schedule(5_000, () => void client.closeBy('signal'));
+    client.clock.schedule(5_000, () => void client.shutdown.close('signal'));
     expect(await timeToClose(cluster, client)).toBeLessThan(5_100);
   });
 

@@ -1,8 +1,14 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { releaseOnSignals } from '../../../src/client/release-on-signals.ts';
 import { onShutdownSignal } from '../../../src/client/shutdown-signals.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
 
 const others = process.listeners('SIGTERM');
+
+function newShutdown() {
+  const { shutdown } = new TestCluster().process('a').leasehold;
+  return { shutdown, close: vi.spyOn(shutdown, 'close') };
+}
 
 beforeEach(() => {
   process.removeAllListeners('SIGTERM');
@@ -38,8 +44,8 @@ it('onShutdownSignal() never disables the default action of a signal', () => {
 it('releaseOnSignals() can optionally ignore a signal that the application handles itself', async () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const handle = vi.fn();
-  const close = vi.fn(() => Promise.resolve());
-  const stop = releaseOnSignals({ close }, ['SIGTERM'], true);
+  const { shutdown, close } = newShutdown();
+  const stop = releaseOnSignals(shutdown, ['SIGTERM'], true);
   process.on('SIGTERM', handle);
   process.emit('SIGTERM', 'SIGTERM');
   expect(handle).toHaveBeenCalledTimes(1);
@@ -57,8 +63,9 @@ it('releaseOnSignals() can optionally ignore a signal that the application handl
 
 it('a second SIGTERM within one second is ignored, but a later one terminates the process', () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
-  const close = vi.fn(() => new Promise<void>(() => undefined));
-  releaseOnSignals({ close }, ['SIGTERM']);
+  const { shutdown, close } = newShutdown();
+  close.mockReturnValue(new Promise(() => undefined));
+  releaseOnSignals(shutdown, ['SIGTERM']);
   process.emit('SIGTERM', 'SIGTERM');
   vi.advanceTimersByTime(500);
   process.emit('SIGTERM', 'SIGTERM');
@@ -72,9 +79,9 @@ it('a second SIGTERM within one second is ignored, but a later one terminates th
 
 it('SIGHUP does not close the client if the application has a SIGHUP handler, for example to reload configuration', () => {
   const reload = vi.fn();
-  const close = vi.fn(() => Promise.resolve());
+  const { shutdown, close } = newShutdown();
   process.on('SIGHUP', reload);
-  const stop = releaseOnSignals({ close }, ['SIGTERM', 'SIGHUP']);
+  const stop = releaseOnSignals(shutdown, ['SIGTERM', 'SIGHUP']);
   process.emit('SIGHUP', 'SIGHUP');
   expect(reload).toHaveBeenCalledTimes(1);
   expect(close).not.toHaveBeenCalled();

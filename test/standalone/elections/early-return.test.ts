@@ -63,7 +63,7 @@ describe('a callback that returns while leading', () => {
 
   it('keeps the term after a signal that the application handles', async () => {
     const { cluster, first, second } = await returned();
-    void first.leasehold.closeBy('handled-signal');
+    void first.leasehold.shutdown.close('handled-signal');
     await cluster.advance('1m');
     expect(second.leadership).toBeUndefined();
   });

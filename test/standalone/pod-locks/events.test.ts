@@ -47,7 +47,7 @@ describe('behind a reservation', () => {
     const client = new ClientCore(step.requests, deps, settings, () => undefined);
     const request = { name: leaseName('database'), owner: 'alice', reason: 'demo' };
     await world.time.settled(reserve(client.context, request));
-    await world.time.settled(client.close());
+    await world.time.settled(client.shutdown.close('call'));
   });
 
   test('the first Event of a Pod and its Job names the owner, and the command that lets the Pod start', async () => {

@@ -97,7 +97,7 @@ export async function runReserve(lock: string, flags: ReserveFlags): Promise<num
     ]);
     return EXIT.unreachable;
   } finally {
-    await client.close();
+    await client.shutdown.close('call');
   }
 }
 

@@ -199,7 +199,7 @@ async function execute(
     const options = { ttl: flags.ttl, crashDelay: flags.crashDelay, ...messages.connectOptions };
     const opening = open(flags, options, { announcerFor: holdings.announcerFor });
     const leasehold = await rejectOnAbort(opening, signals.waiting);
-    signals.waiting.addEventListener('abort', () => leasehold.skipRecovery());
+    signals.waiting.addEventListener('abort', () => leasehold.shutdown.skipRecovery());
     try {
       if (name.includes('.server.')) {
         const { rejectInternalLockIn } = await import('../../../admin/locks/reject-partition.ts');

@@ -273,7 +273,7 @@ export class VirtualProcess {
   }
 
   close(): Promise<void> {
-    return this.#core.close();
+    return this.#core.shutdown.close('call');
   }
 
   crash(): void {
@@ -395,7 +395,8 @@ export class VirtualProcess {
     return () => {
       // Other processes need not wait after a crash, after `close()`, or after the `atMost` limit has expired. Both
       // `close()` and `atMost` release the lock even if the work continues.
-      if (!this.alive || this.#core.isClosing || hold.loss?.code === 'EXPIRED') return false;
+      if (!this.alive || this.#core.shutdown.isClosing || hold.loss?.code === 'EXPIRED')
+        return false;
       if (!hold.loss) update();
       const sentAt = (validUntil - ttl * (1 - MARGIN)) / this.host.rate;
       const fastestClock = Math.max(...processes.map(({ host }) => host.rate));
