@@ -21,7 +21,7 @@ jobs:
         with: { node-version: 26 }
       - uses: azure/setup-helm@v5
       # The suite reuses the cluster of this name.
-      - uses: helm/kind-action@v1
+      - uses: helm/kind-action@v1.15.2
         with: { cluster_name: leasehold, config: harness/kind/three-nodes.yaml }
       - run: npm ci
       - run: npm run e2e -- --kind

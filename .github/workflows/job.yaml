@@ -43,7 +43,8 @@ jobs:
           JOB: ${{ inputs.job }}
           SEED: ${{ inputs.seed }}
         run: |
-          sudo env "PATH=$PATH" "XDG_CACHE_HOME=$RUNNER_TEMP/cache" LEASEHOLD_LOCAL_BASES=0 \
+          # sudo would replace JAVA_HOME with the runner's older default, which Maven prefers to the PATH.
+          sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" "XDG_CACHE_HOME=$RUNNER_TEMP/cache" LEASEHOLD_LOCAL_BASES=0 \
             "LEASEHOLD_TEST_SEED=$SEED" "LEASEHOLD_TEST_LEDGER=$RUNNER_TEMP/ledger" \
             .ci/run ${JOB:+--job "$JOB"}
       # The actions save the cache and clean up without root.
