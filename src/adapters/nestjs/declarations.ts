@@ -72,7 +72,7 @@ export function addDeclaration(
       },
     });
   }
-  methods.set(key, [...(methods.get(key) ?? []), declaration]);
+  methods.getOrInsert(key, []).push(declaration);
 }
 
 /** Calls `callback` with each instance that Nest creates from now on, if its class has a decorated method. */

@@ -36,8 +36,7 @@ export class MetadataBatch {
   }
 
   static of(target: LockTarget): MetadataBatch {
-    const batch = batches.get(target.view) ?? new MetadataBatch(target);
-    batches.set(target.view, batch);
+    const batch = batches.getOrInsertComputed(target.view, () => new MetadataBatch(target));
     return batch;
   }
 

@@ -249,7 +249,7 @@ async function statedIn(
 ): Promise<number> {
   const numbers = new Map<number, Entry[]>();
   for (const entry of entriesOf(record)) {
-    if (entry.of !== undefined) numbers.set(entry.of, [...(numbers.get(entry.of) ?? []), entry]);
+    if (entry.of !== undefined) numbers.getOrInsert(entry.of, []).push(entry);
   }
   const [first, ...others] = numbers.keys();
   if (first !== undefined && others.length === 0) return first;

@@ -89,8 +89,8 @@ export class Controllers {
     let isOrphan = false;
     const key = keyOf(object);
     for (const { uid } of object.metadata.ownerReferences ?? []) {
-      const owned = this.#owned.get(uid) ?? new Map<string, ObjectLocation>();
-      this.#owned.set(uid, owned.set(`${storage} ${key}`, { storage, key }));
+      const owned = this.#owned.getOrInsertComputed(uid, () => new Map());
+      owned.set(`${storage} ${key}`, { storage, key });
       isOrphan ||= !this.#exists(uid, object);
     }
     return isOrphan;

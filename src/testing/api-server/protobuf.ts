@@ -109,7 +109,7 @@ function readFields(bytes: Buffer): Fields {
       position += length;
     }
     const number = tag >>> 3;
-    fields.set(number, [...(fields.get(number) ?? []), value]);
+    fields.getOrInsert(number, []).push(value);
   }
   return fields;
 }
