@@ -167,7 +167,6 @@ export async function suggestCommands(
 
 /** Writes a script that starts the kubectl plugin of this checkout. */
 export async function writePlugin(directory: string): Promise<void> {
-  // The `node` in the user's PATH may be too old, so the plugin uses the same Node.js binary as the npm scripts.
   const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
   const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
   await writeFile(join(directory, 'kubectl-leasehold'), script, { mode: 0o755 });

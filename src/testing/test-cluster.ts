@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { checkRuntime } from '../client/version.ts';
 import { milliseconds, type Duration } from '../util/duration.ts';
 import type { Entry } from '../protocol/entry.ts';
 import type { Lease } from '../protocol/lease.ts';
@@ -79,6 +80,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** @throws TypeError if `initialResourceVersion` is invalid */
   constructor(options: TestClusterOptions = {}) {
+    checkRuntime();
     checkArguments('new TestCluster()', NEW_CLUSTER, [options]);
     this.handler = new ApiHandler({
       clock: new VirtualHost(this.#time),

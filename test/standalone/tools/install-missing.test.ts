@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import { MIN_NODE_VERSION } from '../../../src/client/version.ts';
 import { useDirectory } from '../../support/directory.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../../scripts/install-missing.js');
@@ -30,9 +31,13 @@ function remove(path: string): void {
   rmSync(join(project, path), { recursive: true });
 }
 
-function run(npmStatus = 0) {
+function run(npmStatus = 0, nodeOptions: string[] = []) {
   const env = { PATH: project, NPM_STATUS: String(npmStatus) };
-  const result = spawnSync(process.execPath, [SCRIPT], { cwd: project, env, encoding: 'utf8' });
+  const result = spawnSync(process.execPath, [...nodeOptions, SCRIPT], {
+    cwd: project,
+    env,
+    encoding: 'utf8',
+  });
   return { ...result, calls: readFileSync(join(project, 'calls'), 'utf8') };
 }
 
@@ -57,4 +62,12 @@ test('fails if npm ci fails', () => {
   const { status, stderr } = run(1);
   expect(status).toBe(1);
   expect(stderr).toContain('"npm ci" failed');
+});
+
+test('names the required Node on an older one, and installs nothing', () => {
+  remove('node_modules');
+  const older = `Object.defineProperty(process.versions, 'node', { value: '${String(MIN_NODE_VERSION - 1)}.9.0' })`;
+  const { status, stderr, calls } = run(0, ['--import', `data:text/javascript,${older}`]);
+  expect({ status, calls }).toEqual({ status: 1, calls: '' });
+  expect(stderr).toContain(`Node ${String(MIN_NODE_VERSION)} or later is needed`);
 });
