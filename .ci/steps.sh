@@ -31,10 +31,13 @@ stop_background_steps() {
 }
 trap stop_background_steps EXIT
 
-# record NAME START: adds the time since START to the summary.
+# record NAME START: adds the time since START to the summary, and the CPU time of this shell's finished children.
 record() {
-  local seconds=$((SECONDS - $2))
-  printf '%-22s %3d:%02d\n' "$1" $((seconds / 60)) $((seconds % 60)) >>"$logs/times"
+  local seconds=$((SECONDS - $2)) cpu
+  # In a pipeline, `times` would report a new shell.
+  times >"$logs/$1.cpu"
+  cpu=$(awk -F '[ms ]+' 'NR == 2 { printf "%d", 60 * ($1 + $3) + $2 + $4 }' "$logs/$1.cpu")
+  printf '%-22s %3d:%02d %4d:%02d\n' "$1" $((seconds / 60)) $((seconds % 60)) $((cpu / 60)) $((cpu % 60)) >>"$logs/times"
 }
 
 # timed NAME COMMAND...
@@ -85,7 +88,7 @@ summarize() {
     echo "==> FAILED: $name"
     tail -n 100 "$logs/$name.log"
   done
-  echo '==> minutes; background steps overlap with others'
+  echo '==> minutes, and minutes of CPU time; background steps overlap with others'
   cat "$logs/times"
   if [ "${#failed[@]}" -gt 0 ]; then
     for name in "${failed[@]}"; do failed_tests "$name"; done

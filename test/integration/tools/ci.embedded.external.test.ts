@@ -32,7 +32,7 @@ needs(installed('bash')).test('the last lines of a failed CI run name the failed
   );
   expect(status).toBe(1);
   expect(stdout.trimEnd().split('\n').slice(-4)).toEqual([
-    expect.stringMatching(/^last +\d+:\d\d$/),
+    expect.stringMatching(/^last +\d+:\d\d +\d+:\d\d$/),
     ' FAIL  sum.test.js > adds',
     expect.stringContaining('expected 1 to be 2'),
     `FAILED: silent tests. The logs are in ${logs}`,
@@ -72,7 +72,7 @@ function listJobs(which: string): string[] {
 function stepsOf(...args: string[]): string[] {
   const { status, stdout } = runCi(...args);
   expect(status, args.join(' ')).toBe(0);
-  const steps = stdout.match(/^\S+(?= +\d+:\d\d$)/gm) ?? [];
+  const steps = stdout.match(/^\S+(?= +\d+:\d\d +\d+:\d\d$)/gm) ?? [];
   return steps.filter((step) => !['packages', 'build-all', 'total'].includes(step));
 }
 
