@@ -52,7 +52,8 @@ const MANUAL = `
 Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
 came (exceptions: docs/guides/locks.md#order).
-A name can be any text of up to 1,024 characters.
+A name can be any text of up to 1,024 characters, without a line break, a
+zero-width space, or white space at either end.
 If the variable CI is neither empty nor 'false', it says for whom it waits.
 Behind a holder that seems dead, it always says how long the wait will take, and
 how to free the lock.
@@ -87,7 +88,7 @@ Behind a dead holder
   If --timeout passes, the command does not run. leasehold stays for up to the
   holder's TTL and lock-delay to free the lock, unless a signal ends that wait.
   For about two TTLs after the death, --try exits with 75. A later --try waits
-  for a TTL, and takes the lock.
+  for the holder's TTL, by default 5 minutes, and takes the lock.
 
 When the command ends
   the processes that it has left running get a second to end, then SIGTERM, then

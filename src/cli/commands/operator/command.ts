@@ -63,7 +63,7 @@ export function addOperatorCommand(program: Command): void {
   const command = program
     .command('operator')
     .summary('reclaim locks of terminated containers')
-    .description('Reclaims locks as soon as the container of their holder has terminated.')
+    .description('Reclaims locks 3 s after the container of their holder has terminated.')
     .usage('[options]')
     .option(
       '-n, --namespace <name>',
