@@ -1,7 +1,5 @@
 """Kept-alive connections to the sidecar."""
 
-from __future__ import annotations
-
 import http.client
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

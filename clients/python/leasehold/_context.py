@@ -1,7 +1,5 @@
 """Which holds a thread or task has, or has inherited from the code that started it."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs the whole body of a decorated function under a hold."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

@@ -1,7 +1,5 @@
 """Leader election."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What a caller has between acquire and release, and its renewal in the background."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

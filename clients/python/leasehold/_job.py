@@ -1,7 +1,5 @@
 """Jobs that run once per tick, in one of all processes."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from dataclasses import dataclass

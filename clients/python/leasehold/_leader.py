@@ -1,7 +1,5 @@
 """Notices a leader's work that returns too early, or does not stop after a loss."""
 
-from __future__ import annotations
-
 import logging
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Locks, semaphores and read-write locks."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass

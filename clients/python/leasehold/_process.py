@@ -1,7 +1,5 @@
 """State that belongs to one process and must not be used by its forks."""
 
-from __future__ import annotations
-
 import _thread
 import atexit
 import os

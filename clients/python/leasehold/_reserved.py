@@ -4,8 +4,6 @@ An overloaded sidecar serves its open connections long before it accepts a new o
 counts only after the sidecar has responded on it, and a renewal waits for one that is in use.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import contextmanager, suppress

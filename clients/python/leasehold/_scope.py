@@ -1,7 +1,5 @@
 """Ties a hold to a `with` block."""
 
-from __future__ import annotations
-
 import sys
 from abc import ABC, abstractmethod
 from contextlib import contextmanager

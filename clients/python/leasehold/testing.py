@@ -1,7 +1,5 @@
 """A client for unit tests. It needs no sidecar and opens no socket."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from contextvars import Context
 from typing import TYPE_CHECKING
