@@ -74,6 +74,9 @@ class NestedHeld(Held):
     def _mark_closing(self) -> None:
         self._inner._mark_closing()
 
+    def _set_cut_short(self, is_cut_short: bool) -> None:
+        self._inner._set_cut_short(is_cut_short)
+
     def _defer_release(self, error: BaseException | None, *ignored: object) -> bool:
         if is_deferred := self._inner._defer_release(error, *ignored):
             self._raise_if_lost()

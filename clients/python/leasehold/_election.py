@@ -1,5 +1,6 @@
 """Leader election."""
 
+import asyncio
 import logging
 import sys
 from collections.abc import Callable
@@ -34,7 +35,8 @@ class Election(Scoped):
     asked to resign. Async work is cancelled then. Leaving the block resigns.
 
     If the work still runs 30 seconds after a loss, the process exits. Blocking work that has never
-    checked its term has only until the next leader can start.
+    checked its term has only until the next leader can start. So use a lock for work that must
+    finish, such as a migration.
     """
 
     def __init__(self, resource: Resource, wait: Duration | None, exit_on_stuck_work: bool) -> None:
@@ -56,9 +58,10 @@ class Election(Scoped):
     def run(self, work: Callable[[Held], object]) -> None:
         """Calls `work` in each term. It campaigns again if `work` returns after `should_stop`.
 
-        Ends after `stop`, if `work` returns by itself, or if `work` raises another exception than
-        the `LockLost` of its term. If `work` returns by itself and has never checked its term,
-        raises `LeaderReturned`. This process then keeps the term until it ends or campaigns again.
+        It also campaigns again after the `LockLost` of any hold, alone or in an `ExceptionGroup`.
+        Ends after `stop`, if `work` raises any other exception, or if it returns by itself. If no
+        thread has checked the term by then, raises `LeaderReturned`. This process then keeps the
+        term until it ends or campaigns again.
         """
         process = current_process()
         # A fork of the leader must not become a candidate when it leaves the term of its parent.
@@ -67,20 +70,18 @@ class Election(Scoped):
             try:
                 with Owner(term):
                     # After `stop`, the withdrawal of the campaign may have released this term.
-                    if not self._stopped:
-                        self._lead(term, work)
-                    if not term.should_stop:
+                    if self._stopped or self._lead(term, work):
                         return
-            except LockLost as error:
-                self._report_loss(term, error)
+            except* LockLost:
+                self._report_loss(term)
             finally:
                 self._on_stop.remove(term.should_stop.set)
 
     async def run_async(self, work: Callable[[Held], Awaitable[object]]) -> None:
-        """Like `run`, but `work` is cancelled at the end of a term. Cancel the task to stop."""
+        """Like `run`, but `work` is cancelled at the end of a term, and by `stop`."""
         interrupter = Interrupter(self._stopped)
         try:
-            await self._lead_terms(work)
+            await self._lead_terms(work, interrupter)
         except BaseException as error:
             if not interrupter.stop(error):
                 if isinstance(error, Exception):
@@ -124,11 +125,12 @@ class Election(Scoped):
         exits = self._exit_on_stuck_work and not term._claim.transport.is_fake
         return LeaderMonitor(term, exits=exits)
 
-    def _lead(self, term: Held, work: Callable[[Held], object]) -> None:
+    def _lead(self, term: Held, work: Callable[[Held], object]) -> bool:
+        """Returns whether the work has ended the candidacy."""
         monitor = self._monitor(term)
         try:
             reject_deferred(work(term))
-            monitor.check_return()
+            return monitor.has_quit()
         finally:
             monitor.end()
 
@@ -155,26 +157,28 @@ class Election(Scoped):
                 self._on_stop.remove(cancel)
         return None
 
-    async def _lead_terms(self, work: Callable[[Held], Awaitable[object]]) -> None:
+    async def _lead_terms(
+        self, work: Callable[[Held], Awaitable[object]], interrupter: Interrupter
+    ) -> None:
         process = current_process()
         while process.is_current and not self._stopped:
+            if interrupter.is_task_cancelled:
+                # The end of the last term has hidden a cancellation of this task.
+                raise asyncio.CancelledError
             term = None
             try:
                 async with _PersistentElection(self) as term:
                     reject_deferred(await work(term))
-                    if term._monitor and not self._stopped:
-                        term._monitor.check_return()
-                    if not term.should_stop:
+                    monitor = term._monitor
+                    if monitor and monitor.has_quit(is_cancelled=interrupter.is_task_cancelled):
                         return
-            except LockLost as error:
-                self._report_loss(term, error)
+            except* LockLost:
+                self._report_loss(term)
 
-    def _report_loss(self, term: Held | None, error: LockLost) -> None:
-        """A term logs its own loss."""
-        if term is None:
-            warn("Lost the leadership of %r: %s", self.name, error)
-        elif not term.lost:
-            raise error  # The work has lost a lock of its own.
+    def _report_loss(self, term: Held | None) -> None:
+        """Each hold logs its own loss, so this only explains the end of a term that was valid."""
+        if term and not term.lost:
+            warn("Resigned from %r, because its work has lost a lock", self.name)
 
 
 class _PersistentElection(Election):

@@ -36,7 +36,7 @@ class ReentrantError(LeaseholdError):
 
 
 class LeaderReturned(LeaseholdError):
-    """The work of `Election.run` has returned while it led, and has never checked its term."""
+    """The work of `Election.run` has returned while it led, and nothing has checked its term."""
 
 
 class InvalidArgument(LeaseholdError, ValueError):
@@ -62,6 +62,13 @@ def invalid(message: str) -> InvalidArgument:
 
 
 def unreachable(url: str, reason: object) -> Unavailable:
+    if isinstance(reason, TimeoutError):
+        return Unavailable(
+            "UNREACHABLE",
+            f"a request to the sidecar at {url} timed out. The sidecar may be overloaded, or "
+            "waiting for the API server: see its log.",
+            503,
+        )
     return Unavailable(
         "UNREACHABLE",
         f"no leasehold sidecar responds at {url} ({reason}). Start `leasehold sidecar`, or set "

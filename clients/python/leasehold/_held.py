@@ -62,6 +62,8 @@ class Held:
         self._released = False
         # The type of the error that has ended the hold while it was valid.
         self._aborted_by: str | None = None
+        # Whether requests of the work may still run, even if the work returns.
+        self._is_cut_short = False
         self._acquirer = _context.caller()
         self._last_error: LeaseholdError | None = None
         self._interrupters: list[Interrupter] = []
@@ -107,14 +109,17 @@ class Held:
     def release(self) -> None:
         """Releases the hold, from any thread. Raises `LockLost` if it was lost. Idempotent.
 
+        The next holder starts at once, also after a stop: let your requests finish first.
         If the hold was passed to another task or thread that is in a block of it, this only sets
         `should_stop`. The last block then releases the hold.
         """
+        self._set_cut_short(False)
         if not self._defer_release(None, self._acquirer):
             self._exit(None)
 
     async def release_async(self) -> None:
         """Like `release`. The release completes even if the task is cancelled."""
+        self._set_cut_short(False)
         if not self._defer_release(None, self._acquirer):
             await self._exit_async(None)
 
@@ -154,7 +159,7 @@ class Held:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        error = None if self._stop_interrupter(error) else error
+        error = None if self._pop_interrupter(error) else error
         if self._close_block():
             await self._exit_async(error)
         if error is None:
@@ -199,6 +204,9 @@ class Held:
     def _mark_closing(self) -> None:
         self._is_closing = True
 
+    def _set_cut_short(self, is_cut_short: bool) -> None:
+        self._is_cut_short = is_cut_short
+
     def _defer_release(self, error: BaseException | None, *ignored: object) -> bool:
         """Leaves the release to the last block, if other tasks or threads are in one.
 
@@ -241,14 +249,21 @@ class Held:
             if interrupter.task is not caller:
                 interrupter.interrupt()
 
-    def _stop_interrupter(self, error: BaseException | None) -> bool:
-        """Returns whether `error` is the cancellation that the loss has caused."""
+    def _pop_interrupter(self, error: BaseException | None) -> bool:
+        """Ends an `async with held`. Returns what `_stop_interrupter` returns."""
         # An exit stack can leave the block from another task, or without having entered it.
         own = [each for each in self._interrupters if each.task is asyncio.current_task()]
         if not (candidates := own or self._interrupters.copy()):
             return False
         self._interrupters.remove(candidates[-1])
-        return candidates[-1].stop(error)
+        return self._stop_interrupter(candidates[-1], error)
+
+    def _stop_interrupter(self, interrupter: Interrupter, error: BaseException | None) -> bool:
+        """Returns whether `error` is a cancellation that only the interrupter has caused."""
+        # A cancellation without a stop is that of a single request, such as its timeout.
+        if interrupter.is_task_cancelled and (interrupter.is_loop_closing or self._is_told_to_stop):
+            self._set_cut_short(True)
+        return interrupter.stop(error)
 
     def _leave(self, error: BaseException | None) -> None:
         """Follows the block or decorated function that has acquired the hold."""
@@ -298,8 +313,13 @@ class Held:
         if self._endings[0] is not None or isinstance(error, (SystemExit, KeyboardInterrupt)):
             return "interrupted"
         if self._aborted_by is None and not _is_failure(error):
-            return "done"
-        return "interrupted" if any(each._is_stopping for each in self._enclosing) else "failed"
+            # The sidecar stores an interrupted run as failed, and may repeat its tick.
+            return "interrupted" if self._is_cut_short and not isinstance(self, Run) else "done"
+        return "interrupted" if self._is_cut_short or self._is_told_to_stop else "failed"
+
+    @property
+    def _is_told_to_stop(self) -> bool:
+        return any(each._is_stopping for each in (self, *self._enclosing))
 
     @property
     def _is_stopping(self) -> bool:

@@ -21,13 +21,23 @@ class Interrupter:
         self._earlier_cancellations = task.cancelling()
         self._watcher = asyncio.ensure_future(self._watch(event, again))
 
+    @property
+    def is_task_cancelled(self) -> bool:
+        """Whether anybody has cancelled the task since this object was created."""
+        return self.task.cancelling() > self._earlier_cancellations
+
+    @property
+    def is_loop_closing(self) -> bool:
+        """Only code that cancels all tasks finds the watcher, as the end of `asyncio.run` does."""
+        return self._watcher.cancelling() > 0
+
     def interrupt(self) -> None:
         """Cancels the task now, from any thread. A task that is being cancelled may clean up."""
         loop = self.task.get_loop()
         if loop is not running_loop():
             with suppress(RuntimeError):  # The loop is closed.
                 loop.call_soon_threadsafe(self.interrupt)
-        elif not self._stopped and self.task.cancelling() <= self._earlier_cancellations:
+        elif not self._stopped and not self.is_task_cancelled:
             self._cancel()
 
     def stop(self, error: BaseException | None) -> bool:
@@ -38,9 +48,7 @@ class Interrupter:
             return False
         for _ in range(self._fired):
             self.task.uncancel()
-        if self.task.cancelling() > self._earlier_cancellations:
-            return False
-        return isinstance(error, asyncio.CancelledError)
+        return not self.is_task_cancelled and isinstance(error, asyncio.CancelledError)
 
     async def _watch(self, event: Event, again: Event | None) -> None:
         is_internal.set(True)

@@ -24,14 +24,12 @@ LOG_TIMEOUT = 0.2
 
 
 class LeaderMonitor:
-    """Watches the work of one term. Create it in the thread or task that does the work."""
+    """Watches the work of one term. Create it where the work runs."""
 
     def __init__(self, term: Held, *, exits: bool) -> None:
         self._term = term
         self._exits = exits
-        self._worker = _context.caller()
         self._loop = _context.running_loop()
-        self._has_worker_checked = False
         self._is_aware = False
         self._is_timing = False
         self._ended = Event()
@@ -42,23 +40,28 @@ class LeaderMonitor:
 
     def on_check(self) -> None:
         """Called whenever somebody reads whether the term is valid."""
-        if _context.caller() == self._worker:
-            self._has_worker_checked = self._is_aware = True
-        elif not _context.is_internal.get():
+        if not _context.is_internal.get():
             self._is_aware = True
 
-    def check_return(self) -> None:
-        """Called when the work has returned. A check by another thread or task does not count."""
-        # Work in a `with term` of its own keeps the term until that block ends.
-        is_protected = any(block != self._worker for block in self._term._open_blocks.copy())
-        if not (self._has_worker_checked or is_protected or self._term.should_stop):
+    def has_quit(self, *, is_cancelled: bool = False) -> bool:
+        """Called when the work has returned. Returns whether that ends the candidacy."""
+        # The read of `should_stop` below is no check by the work.
+        was_aware = self._is_aware
+        if self._term.should_stop or self._term._is_stopping:
+            return False
+        if not (was_aware or is_cancelled):
             raise LeaderReturned(
                 "INVALID_ARGUMENT",
                 f"the work of {self._term.name!r} has returned while it leads, and has never "
                 "checked its term, so it may have left something running. Start the work, wait "
-                "for term.should_stop, and stop the work. For work that ends, use `with election`.",
+                "for term.should_stop, and stop the work. For work that ends, use a lock.",
                 400,
             )
+        # A framework may have handled a shutdown signal, and cut its requests short.
+        self._term._set_cut_short(True)
+        if not is_cancelled:
+            warn("No longer a candidate of %r: its work has returned", self._term.name)
+        return True
 
     def end(self) -> None:
         self._ended.set()
@@ -99,7 +102,7 @@ class LeaderMonitor:
     def _report(self, logged: Event) -> None:
         warn(
             "The work of %r still runs after the loss of its term, so %s. Let it end at "
-            "term.should_stop.",
+            "term.should_stop. For work that must finish, such as a migration, use a lock.",
             self._term.name,
             "the process exits" if self._exits else "it can overlap with the next leader",
             level=logging.ERROR,

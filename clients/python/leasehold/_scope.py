@@ -24,10 +24,10 @@ def cancel_on_loss(held: Held) -> Generator[None]:
     try:
         yield
     except BaseException as error:
-        if interrupter.stop(error):
+        if held._stop_interrupter(interrupter, error):
             held.check()
         raise
-    interrupter.stop(None)
+    held._stop_interrupter(interrupter, None)
 
 
 @dataclass
@@ -48,7 +48,7 @@ class Owner:
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self.held._close_block()
-        await self.held._leave_async(None if self.held._stop_interrupter(error) else error)
+        await self.held._leave_async(None if self.held._pop_interrupter(error) else error)
 
 
 @dataclass
@@ -123,10 +123,11 @@ class Scoped(ABC):
     async def _leave_async(self, frame: FrameType, error: BaseException | None) -> bool:
         """Returns whether the block was interrupted, although the hold was not lost."""
         block = self._pop_block(frame)
-        interrupted = block.interrupter is not None and block.interrupter.stop(error)
+        held, interrupter = block.held, block.interrupter
+        interrupted = interrupter is not None and held._stop_interrupter(interrupter, error)
         # A request to resign is no error for the caller, but it has cut the leader's work short.
-        block.held._abort(error)
-        await block.held._leave_async(None if interrupted else error)
+        held._abort(error)
+        await held._leave_async(None if interrupted else error)
         return interrupted
 
     def _push_block(self, block: _Block) -> None:

@@ -28,6 +28,20 @@ def fake() -> Iterator[FakeClient]:
 
 
 @pytest.fixture
+def outcomes(fake: FakeClient, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
+    """The outcome of each released name."""
+    reported, send = {}, fake._sidecar.request
+
+    def request(method, path, query, timeout, outcome=""):
+        if outcome:
+            reported[path.split("/")[2]] = outcome
+        return send(method, path, query, timeout, outcome)
+
+    monkeypatch.setattr(fake._sidecar, "request", request)
+    return reported
+
+
+@pytest.fixture
 def url() -> str:
     """The URL of a real sidecar."""
     if not os.environ.get("LEASEHOLD_URL") and not os.environ.get("CI"):

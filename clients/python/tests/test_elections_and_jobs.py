@@ -61,13 +61,76 @@ def test_stop_ends_a_campaign_and_a_term(client, name):
     assert [term.valid for term in terms] == [False]
 
 
-def test_run_raises_the_loss_of_another_lock(fake):
-    def work(_):
-        with fake.lock("inner"):
-            fake.lose("inner")
+@pytest.fixture(params=["run", "run_async"])
+def campaign(request):
+    """Runs blocking work in each term of an election."""
 
-    with pytest.raises(leasehold.LockLost, match="inner"):
-        fake.election("x").run(work)
+    def run_async(election, work):
+        async def lead(term):
+            work(term)
+
+        asyncio.run(election.run_async(lead))
+
+    return leasehold.Election.run if request.param == "run" else run_async
+
+
+@pytest.mark.parametrize("lost", ["inner", "x"])
+@pytest.mark.parametrize("is_in_group", [False, True])
+def test_a_loss_is_logged_once_and_never_ends_a_candidacy(
+    fake, campaign, caplog, lost, is_in_group
+):
+    election, terms = fake.election("x"), []
+
+    def work(term):
+        terms.append(term)
+        if len(terms) == 2:
+            election.stop()
+            return
+        try:
+            with fake.lock("inner"):
+                fake.lose(lost)
+                leasehold.current().check()
+        except leasehold.LockLost as loss:
+            raise ExceptionGroup("steps", [loss]) if is_in_group else loss from None
+
+    campaign(election, work)
+    assert len(terms) == 2
+    assert sum(message.startswith("Lost") for message in caplog.messages) == 1
+
+
+@pytest.mark.parametrize("ending", ["lose", "request_release"])
+def test_an_error_of_the_cleanup_ends_the_candidacy(fake, campaign, ending):
+    def work(_):
+        getattr(fake, ending)("x")
+        raise TimeoutError("the consumer has not stopped")
+
+    with pytest.raises(TimeoutError, match="consumer"):
+        campaign(fake.election("x"), work)
+
+
+def test_the_other_errors_of_a_group_with_a_loss_end_the_candidacy(fake, campaign):
+    def work(_):
+        raise ExceptionGroup("steps", [leasehold.LockLost("LOST", "", 410), OSError("rollback")])
+
+    with pytest.RaisesGroup(OSError):
+        campaign(fake.election("x"), work)
+
+
+def test_a_loss_in_the_cleanup_does_not_hide_a_cancellation(fake):
+    terms = []
+
+    async def work(term):
+        terms.append(term)
+        assert len(terms) == 1
+        asyncio.current_task().cancel()
+        try:
+            await forever()
+        finally:
+            fake.lose("x")
+            term.check()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(fake.election("x").run_async(work))
 
 
 def test_a_decorated_job_runs_once_per_tick(fake):

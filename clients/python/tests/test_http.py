@@ -76,8 +76,9 @@ def test_a_sidecar_that_never_responds_is_unavailable(monkeypatch):
     monkeypatch.setattr(_resource, "TRY_TIMEOUT", 0.01)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         client = leasehold.Client(f"http://127.0.0.1:{silent.getsockname()[1]}")
-        with pytest.raises(leasehold.Unavailable, match="timed out"):
+        with pytest.raises(leasehold.Unavailable, match=r"timed out.*API server") as caught:
             client.lock("x").status()
+    assert "Start" not in caught.value.message
 
 
 def test_the_error_without_a_sidecar_says_what_to_do():

@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+from contextlib import suppress
 
 import pytest
 from support import TIMEOUT, eventually, forever, grant, python, scripted_sidecar
@@ -28,9 +29,9 @@ def check_in_a_thread(term):
 
 
 @pytest.mark.parametrize("entry", [run, run_async])
-@pytest.mark.parametrize("work", [lambda term: term.fence, repr, check_in_a_thread])
+@pytest.mark.parametrize("work", [lambda term: term.fence, repr])
 def test_a_return_without_a_check_of_the_term_is_an_error(fake, entry, work):
-    with pytest.raises(leasehold.LeaderReturned, match="use `with election`"):
+    with pytest.raises(leasehold.LeaderReturned, match="use a lock"):
         entry(fake.election("x"), work)
 
 
@@ -38,6 +39,7 @@ def test_a_return_without_a_check_of_the_term_is_an_error(fake, entry, work):
 @pytest.mark.parametrize(
     "work",
     [
+        check_in_a_thread,
         lambda term: term.valid,
         lambda term: term.check(),
         lambda term: term.should_stop.wait(0),
@@ -46,8 +48,9 @@ def test_a_return_without_a_check_of_the_term_is_an_error(fake, entry, work):
         leasehold.lock("inner")(lambda _: leasehold.current().valid),
     ],
 )
-def test_work_that_has_checked_its_term_may_return(fake, entry, work):
+def test_work_that_has_checked_its_term_may_return(fake, entry, work, caplog):
     entry(fake.election("x"), work)
+    assert "No longer a candidate of 'x': its work has returned" in caplog.messages
     assert not fake.election("x").status().held
 
 
@@ -56,6 +59,16 @@ def test_work_that_stops_its_election_may_return(fake, entry):
     election = fake.election("x")
     entry(election, lambda _: election.stop())
     assert not election.status().held
+
+
+def test_work_that_returns_at_a_cancellation_is_not_blamed(fake, caplog):
+    async def work(_):
+        asyncio.current_task().cancel()
+        with suppress(asyncio.CancelledError):
+            await forever()
+
+    asyncio.run(fake.election("x").run_async(work))
+    assert not caplog.messages
 
 
 def test_a_process_keeps_the_term_of_returned_work_until_it_campaigns_again(url, real, name):

@@ -9,20 +9,6 @@ from support import forever
 import leasehold
 
 
-@pytest.fixture
-def outcomes(fake, monkeypatch):
-    """The outcome of each released name."""
-    reported, send = {}, fake._sidecar.request
-
-    def request(method, path, query, timeout, outcome=""):
-        if outcome:
-            reported[path.split("/")[2]] = outcome
-        return send(method, path, query, timeout, outcome)
-
-    monkeypatch.setattr(fake._sidecar, "request", request)
-    return reported
-
-
 @pytest.mark.parametrize(
     ("error", "outcome"),
     [
@@ -54,23 +40,118 @@ def test_a_generator_that_is_closed_is_done(fake, outcomes):
     assert outcomes == {"x": "done"}
 
 
-@pytest.mark.parametrize(
-    ("ending", "of_term"),
-    [("lose", "interrupted"), ("request_release", "failed"), ("stop", "failed")],
-)
-def test_a_lock_is_interrupted_if_its_leader_is_told_to_stop(fake, outcomes, ending, of_term):
+async def until_cancelled(*, returns):
+    with suppress(asyncio.CancelledError if returns else ()):
+        await forever()
+
+
+@pytest.mark.parametrize("ending", ["lose", "request_release", "stop"])
+@pytest.mark.parametrize("returns", [False, True])
+def test_a_stop_that_cancels_a_leader_interrupts_its_holds(fake, outcomes, ending, returns):
     election = fake.election("term")
+
+    async def step(_):
+        election.stop() if ending == "stop" else getattr(fake, ending)("term")
+        await until_cancelled(returns=returns)
 
     async def work(_):
         try:
             async with fake.lock("lock"):
-                election.stop() if ending == "stop" else getattr(fake, ending)("term")
-                await forever()
+                await fake.job("run", every=60, at_most=60).try_run_async(step)
         finally:
             election.stop()
 
     asyncio.run(election.run_async(work))
-    assert outcomes == {"term": of_term, "lock": "interrupted"}
+    of_run = "done" if returns else "interrupted"
+    assert outcomes == {"term": "interrupted", "lock": "interrupted", "run": of_run}
+
+
+def test_a_stop_does_not_interrupt_blocking_work_that_returns(fake, outcomes):
+    election = fake.election("term")
+
+    def work(_):
+        with fake.lock("lock") as held:
+            election.stop()
+            assert not held.should_stop
+
+    election.run(work)
+    assert outcomes == {"term": "done", "lock": "done"}
+
+
+def test_a_leader_that_cleans_up_and_releases_its_term_is_done(fake, outcomes):
+    election = fake.election("term")
+
+    async def work(term):
+        async with term:
+            election.stop()
+            await until_cancelled(returns=True)
+        async with fake.lock("last-step") as held:
+            await asyncio.sleep(0)
+            assert not held.should_stop
+        await term.release_async()
+
+    asyncio.run(election.run_async(work))
+    assert outcomes == {"term": "done", "last-step": "done"}
+
+
+async def in_block(lock, work):
+    async with lock:
+        await work()
+
+
+async def in_decorator(lock, work):
+    await lock(work)()
+
+
+async def in_generator(lock, work):
+    @lock
+    async def rows():
+        yield await work()
+
+    async for _ in rows():
+        pass
+
+
+async def in_nested_view(lock, work):
+    async with leasehold.lock("outer"):
+        await lock.acquire_async()
+        async with leasehold.current():
+            await work()
+
+
+@pytest.mark.parametrize("hold", [in_block, in_decorator, in_generator, in_nested_view])
+@pytest.mark.parametrize(
+    ("is_request", "returns", "outcome"),
+    [
+        (False, False, "interrupted"),
+        (False, True, "interrupted"),
+        (True, False, "failed"),
+        (True, True, "done"),
+    ],
+)
+def test_the_end_of_the_loop_is_a_stop_and_a_cancelled_request_is_not(
+    fake, outcomes, hold, is_request, returns, outcome
+):
+    started = asyncio.Event()
+
+    async def work():
+        started.set()
+        await until_cancelled(returns=returns)
+
+    async def main():
+        task = asyncio.create_task(hold(fake.lock("x"), work))
+        await started.wait()
+        if is_request:
+            task.cancel()
+            await asyncio.wait([task])
+
+    asyncio.run(main())
+    assert outcomes["x"] == outcome
+
+
+def test_a_leader_that_returns_by_itself_after_a_check_is_interrupted(fake, outcomes):
+    fake.election("x").run(lambda term: term.check())
+    assert outcomes == {"x": "interrupted"}
 
 
 def test_a_request_for_an_enclosing_lock_does_not_make_an_error_an_interruption(fake, outcomes):

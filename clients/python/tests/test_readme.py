@@ -62,6 +62,19 @@ def test_leader_election(fake):
         run_block("Leader election", client=fake, reconcile=Mock(side_effect=KeyError))
 
 
+def test_a_leader_drains_before_it_releases_its_term(fake, outcomes):
+    election, valid_in_drain = fake.election("consumer"), []
+
+    async def drain():
+        valid_in_drain.append(leasehold.current().valid)
+
+    consumer = Mock(start=election.stop, drain=drain)
+    block = run_block("Hand over at once", consumer=consumer)
+    asyncio.run(election.run_async(block["consume"]))
+    assert valid_in_drain == [True]
+    assert outcomes == {"consumer": "done"}
+
+
 def test_once_per_tick(fake):
     assert run_block("Once per tick", client=fake, remove_files_before=Mock())["result"]
     assert not run_block("Once per tick", client=fake)["result"]
