@@ -2,7 +2,7 @@ import type { Leasehold } from '../../client/leasehold.ts';
 import { isTemporaryError } from '../../kube/status-error.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
-import type { Obstacle } from '../../primitives/lock/overdue-holders.ts';
+import type { Obstacle } from '../../primitives/lock/expiring/overdue-holders.ts';
 import { pause } from '../../util/clock.ts';
 import { isError, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { confirmEnd, endMetadata, type StatedEnd } from './stated-end.ts';
@@ -28,6 +28,7 @@ export async function acquireUnlessHeld(
   end: StatedEnd,
 ): Promise<HeldAll | undefined> {
   const { clock } = client;
+  const { overdueHolders } = client.expiringLocks;
   const alive = new Set<string>();
   let deadline = clock.now() + timeout + MAX_OUTAGE_MS;
   let wasOverdue = false;
@@ -42,7 +43,7 @@ export async function acquireUnlessHeld(
       if (wasOverdue) await pause(clock, RETRY_MS);
       else deadline += client.ttlMs;
       wasOverdue = true;
-      const waits = locks.names.map((name) => client.overdueHolders.wait(name, deadline));
+      const waits = locks.names.map((name) => overdueHolders.wait(name, deadline));
       for (const id of (await Promise.all(waits)).flat()) alive.add(id);
     } catch (error) {
       if (!isTransient(error) || clock.now() >= deadline) throw error;
@@ -59,12 +60,13 @@ async function attempt(
   end: StatedEnd,
   alive: ReadonlySet<string>,
 ): Promise<HeldAll | Obstacle> {
-  const { clock, overdueHolders } = client;
+  const { clock } = client;
+  const { overdueHolders } = client.expiringLocks;
   const options = { metadata: endMetadata(client, end) };
   const held = await (timeout === 0
     ? locks.tryAcquire(options)
     : locks.acquire({ ...options, timeout }).catch(unlessTimedOut));
-  if (held) return (await confirmEnd(held, clock, end)) ? held : 'none';
+  if (held) return (await confirmEnd(client, held, end)) ? held : 'none';
   if (timeout === 0 && locks.names.some((name) => overdueHolders.isHeldHere(name))) return 'holder';
   const sentAt = clock.now();
   const found = await Promise.all(locks.names.map((name) => overdueHolders.obstacle(name, alive)));

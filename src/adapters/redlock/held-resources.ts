@@ -3,15 +3,14 @@ import type { CloseCause } from '../../client/shutdown.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import { reasonOf } from '../../util/abort.ts';
-import type { Clock } from '../../util/clock.ts';
-import { endOfLock, holdsOf, storeEnd } from './stated-end.ts';
+import { endOfLock, storeEnd } from './stated-end.ts';
 
 /** The internal state of a redlock `Lock`: the underlying leasehold locks and their expiry timer. */
 export class HeldResources {
   /** Whether the locks have an expiry time, which can be extended. */
   readonly hasExpiry: boolean;
+  readonly #client: Leasehold;
   readonly #held: HeldAll;
-  readonly #clock: Clock;
   /** When the duration ends, on the monotonic clock. */
   #endsAt = Infinity;
   /** Whether the client has closed, and has left the locks in place until the duration ends. */
@@ -27,15 +26,15 @@ export class HeldResources {
    * @param onAbort - called when the locks are lost, the client closes, or the routine of `using()` throws
    */
   constructor(
+    client: Leasehold,
     held: HeldAll,
-    clock: Clock,
     duration: number | undefined,
     onAbort: (reason: Error) => void,
   ) {
+    this.#client = client;
     this.#held = held;
-    this.#clock = clock;
     this.hasExpiry = duration !== undefined;
-    if (duration !== undefined) this.#expireAt(clock.now() + duration);
+    if (duration !== undefined) this.#expireAt(client.clock.now() + duration);
     const { signal } = held;
     const end = (): void => {
       if (!this.#drain && (this.#isLeftBehind || !held.valid)) this.#cleanUp();
@@ -51,13 +50,13 @@ export class HeldResources {
   }
 
   get isLost(): boolean {
-    return holdsOf(this.#held).some(({ loss }) => loss !== undefined);
+    return this.#client.expiringLocks.isLost(this.#held);
   }
 
   /** The time until which the locks stay exclusive if no further renewal succeeds, in milliseconds since the epoch. */
   get safeUntil(): number {
     const { validFor } = this.#held;
-    return validFor === 0 ? 0 : Math.floor(this.#clock.wall() + validFor);
+    return validFor === 0 ? 0 : Math.floor(this.#client.clock.wall() + validFor);
   }
 
   /**
@@ -65,7 +64,8 @@ export class HeldResources {
    * shutdown by signal waits for the release or the expiry. A call of `close()` may come from the holder, so it leaves
    * the locks behind instead.
    */
-  keepOnClose({ shutdown }: Leasehold, locks: LockAll): void {
+  keepOnClose(locks: LockAll): void {
+    const { shutdown } = this.#client;
     if (!this.#held.valid) return;
     const onClose = (cause: CloseCause): void => {
       if (cause === 'call') {
@@ -105,17 +105,17 @@ export class HeldResources {
     // The locks must not expire during a slow write.
     this.#cancelExpiry();
     try {
-      isStored = await storeEnd(this.#held, this.#clock, endOfLock(duration));
+      isStored = await storeEnd(this.#client, this.#held, endOfLock(duration));
       return isStored;
     } finally {
-      const endsAt = isStored ? this.#clock.now() + duration : this.#endsAt;
+      const endsAt = isStored ? this.#client.clock.now() + duration : this.#endsAt;
       if (this.#held.valid) this.#expireAt(endsAt);
     }
   }
 
   /** Releases the locks. Resolves with false if they had expired or were lost. */
   async release(): Promise<boolean> {
-    const wasHeld = this.#isLeftBehind ? this.#clock.now() < this.#endsAt : this.#held.valid;
+    const wasHeld = this.#isLeftBehind ? this.#client.clock.now() < this.#endsAt : this.#held.valid;
     this.#cleanUp();
     await this.#held.release();
     return wasHeld;
@@ -124,13 +124,13 @@ export class HeldResources {
   #expireAt(endsAt: number): void {
     this.#cancelExpiry();
     this.#endsAt = endsAt;
-    const delay = Math.max(0, endsAt - this.#clock.now());
-    this.#cancelExpiry = this.#clock.schedule(delay, () => void this.release());
+    const delay = Math.max(0, endsAt - this.#client.clock.now());
+    this.#cancelExpiry = this.#client.clock.schedule(delay, () => void this.release());
   }
 
   #leaveBehind(): void {
     this.#isLeftBehind = this.#held.valid;
-    for (const { entry } of holdsOf(this.#held)) entry.outliveClient();
+    for (const entry of this.#client.expiringLocks.entriesOf(this.#held)) entry.outliveClient();
     this.#cleanUp();
   }
 

@@ -1,13 +1,10 @@
 /** Keeps the end of a lock's duration in its entries, where other processes read it; see `protocol/expiry.ts`. */
 import type { Leasehold } from '../../client/leasehold.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
-import type { Hold } from '../../primitives/hold/held.ts';
-import type { ExpiryPublisher } from '../../primitives/lock/expiry-publisher.ts';
-import type { HolderEntry } from '../../primitives/lock/holder-entry.ts';
+import type { ExpiringEntry } from '../../primitives/lock/expiring/expiring-entry.ts';
 import { MAX_LOCK_DELAY } from '../../protocol/entry.ts';
 import { expiryMetadata, TOLERANCE_MS } from '../../protocol/expiry.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
-import type { Clock } from '../../util/clock.ts';
 
 /** A longer duration would not be a valid date. */
 const MAX_DURATION_MS = 100 * 365 * 86_400_000;
@@ -34,20 +31,25 @@ export function endOfRoutine(duration: number): StatedEnd {
 }
 
 export function endMetadata(client: Leasehold, { duration, lockDelay = 0 }: StatedEnd): Metadata {
-  return expiryMetadata({ endsAt: client.serverNow() + duration, lockDelay });
+  return expiryMetadata({ endsAt: client.expiringLocks.serverNow() + duration, lockDelay });
 }
 
 /**
  * Corrects the end that was stated before the wait for the locks, if the holder will rely on it. Releases the locks
  * and resolves with false if they were lost meanwhile, or the client is closing.
  */
-export async function confirmEnd(held: HeldAll, clock: Clock, end: StatedEnd): Promise<boolean> {
-  const isRight = ({ leftMs }: ExpiryPublisher): boolean =>
+export async function confirmEnd(
+  client: Leasehold,
+  held: HeldAll,
+  end: StatedEnd,
+): Promise<boolean> {
+  const isRight = ({ leftMs }: ExpiringEntry): boolean =>
     Math.abs(leftMs - end.duration) <= TOLERANCE_MS;
-  if (end.lockDelay === undefined || publishersOf(held).every(isRight)) return true;
+  const entries = client.expiringLocks.entriesOf(held);
+  if (end.lockDelay === undefined || entries.every(isRight)) return true;
   let isStored = false;
   try {
-    isStored = (await storeEnd(held, clock, end)) && !held.signal.aborted;
+    isStored = (await storeEnd(client, held, end)) && !held.signal.aborted;
     return isStored;
   } finally {
     if (!isStored) void held.release();
@@ -60,33 +62,37 @@ export async function confirmEnd(held: HeldAll, clock: Clock, end: StatedEnd): P
  * @throws LeaseholdError if the API server rejects the write permanently
  */
 export async function storeEnd(
+  { clock, expiringLocks }: Leasehold,
   held: HeldAll,
-  clock: Clock,
   { duration, lockDelay = 0 }: StatedEnd,
 ): Promise<boolean> {
-  const publishers = publishersOf(held);
+  const entries = expiringLocks.entriesOf(held);
   let latency = 0;
   do {
     const sentAt = clock.now();
-    const writes = publishers.map((one) => one.publish(latency + duration, lockDelay));
+    const writes = entries.map((one) => one.publish(latency + duration, lockDelay));
     if ((await Promise.all(writes)).includes(false) || !held.valid) return false;
     latency = clock.now() - sentAt;
-  } while (!publishers.every((one) => one.covers(duration)));
+  } while (!entries.every((one) => one.covers(duration)));
   return true;
 }
 
 /** Moves the end before it has passed, so that others see a live holder at once. Returns a function that stops. */
-export function keepExtending(held: HeldAll, clock: Clock, { duration }: StatedEnd): () => void {
-  const publishers = publishersOf(held);
+export function keepExtending(
+  { clock, expiringLocks }: Leasehold,
+  held: HeldAll,
+  { duration }: StatedEnd,
+): () => void {
+  const entries = expiringLocks.entriesOf(held);
   let isStopped = false;
   const extend = async (): Promise<void> => {
-    const writes = publishers.map((one) => one.publish(duration, 0));
+    const writes = entries.map((one) => one.publish(duration, 0));
     // After a rejection, others still recognize this holder by its renewals.
     const stored = await Promise.all(writes).catch(() => [false]);
     if (!isStopped && !stored.includes(false)) cancel = schedule();
   };
   const schedule = (): (() => void) => {
-    const leftMs = Math.min(duration, ...publishers.map((one) => one.leftMs));
+    const leftMs = Math.min(duration, ...entries.map((one) => one.leftMs));
     return clock.schedule(Math.max(0, leftMs - EXTENSION_LEAD_MS), () => void extend());
   };
   let cancel = schedule();
@@ -94,13 +100,4 @@ export function keepExtending(held: HeldAll, clock: Clock, { duration }: StatedE
     isStopped = true;
     cancel();
   };
-}
-
-/** No `instanceof`, because the client may come from another copy of leasehold. */
-export function holdsOf(held: HeldAll): readonly Hold<HolderEntry>[] {
-  return (held as HeldAll & { readonly holds: readonly Hold<HolderEntry>[] }).holds;
-}
-
-function publishersOf(held: HeldAll): ExpiryPublisher[] {
-  return holdsOf(held).flatMap(({ entry }) => entry.expiry ?? []);
 }

@@ -50,11 +50,15 @@ export interface HoldSpec {
   readonly lockDelay?: number | undefined;
   /** Additional fields of the entry: `key=value` pairs, separated by single spaces. */
   readonly more?: string;
-  /** Whether the entry states when the hold ends; see `protocol/expiry.ts`. Its caller waits for dead holders itself. */
-  readonly isExpiring?: boolean;
+  /** Whether the caller changes `data` by `HolderEntry.writeData`. A local handover then leaves that field alone. */
+  readonly callerWritesData?: boolean;
+  /** Whether the caller waits for dead holders itself. Then neither a try nor `close()` does. */
+  readonly callerRecovers?: boolean;
   /** Set if it is known how many processes use the lock at once. `few` never back off, and `many` spread their leaves. */
   readonly contenders?: 'few' | 'many';
 }
+
+export type ExclusiveSpec = Omit<HoldSpec, 'mode'>;
 
 /** One lock: its name, the mode in which this process wants it, and the cached view of its Lease. */
 export interface LockTarget {

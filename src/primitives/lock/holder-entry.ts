@@ -1,3 +1,4 @@
+import { UNWANTED } from '../../util/abort.ts';
 import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 import { inBackground } from '../../util/clock.ts';
 import { isMissing } from '../../kube/outcome.ts';
@@ -9,10 +10,9 @@ import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Caller } from '../hold/backend.ts';
 import type { Hold } from '../hold/held.ts';
-import { ExpiryPublisher } from './expiry-publisher.ts';
 import { LocalTurns, WATCH_AFTER_MS } from './local-turns.ts';
 import { MetadataPublisher } from './metadata-publisher.ts';
-import { downgrade } from './own-entry.ts';
+import { downgrade, writeData } from './own-entry.ts';
 import { ProcessHold, type LossReport } from '../hold/process-hold.ts';
 import type { Rejoin } from './join/rejoin.ts';
 import { release } from './release.ts';
@@ -33,8 +33,6 @@ const REMOVED =
  * removes the annotation.
  */
 export class HolderEntry extends ProcessHold {
-  /** Set if the entry states when the hold ends. That takes the place of the callers' metadata. */
-  readonly expiry: ExpiryPublisher | undefined;
   readonly #target: LockTarget;
   readonly #grant: Grant;
   readonly #onLost: (reason: string) => void;
@@ -44,6 +42,7 @@ export class HolderEntry extends ProcessHold {
   #cancelWatch: () => void = () => undefined;
   #cancelSupervisorUpdate: (() => void) | undefined;
   readonly #metadata: MetadataPublisher;
+  #dataWrites: AbortController | undefined;
   #ownsWatch = false;
   #outlivesClient = false;
   /** Set if this process was the first to ask for the release: see `postponeAfter`. */
@@ -77,7 +76,6 @@ export class HolderEntry extends ProcessHold {
     this.#mode = target.spec.mode;
     this.#seenInVersion = grant.version;
     this.#metadata = new MetadataPublisher(target, grant.attempt);
-    this.expiry = target.spec.isExpiring ? new ExpiryPublisher(target, grant.attempt) : undefined;
     this.#unsubscribe = target.view.subscribe(this.#checkRecord);
     const lost = grant.attempt.session.signal;
     addSharedListener(lost, this.#sessionLost);
@@ -166,7 +164,14 @@ export class HolderEntry extends ProcessHold {
    */
   publishMetadata(): void {
     const [first] = this.holds;
-    if (first && !this.expiry) this.#metadata.publish(...first);
+    if (first && !this.#target.spec.callerWritesData) this.#metadata.publish(...first);
+  }
+
+  /** Replaces the field `data` at once; see {@link writeData}. Resolves with false if the entry ends first. */
+  async writeData(data: string): Promise<boolean> {
+    if (this.#hasEnded()) return false;
+    this.#dataWrites ??= new AbortController();
+    return writeData(this.#target, this.#grant.attempt, data, this.#dataWrites.signal);
   }
 
   /**
@@ -344,7 +349,7 @@ export class HolderEntry extends ProcessHold {
     this.#cancelSupervisorUpdate?.();
     this.#cancelVerify?.();
     this.#metadata.stop();
-    this.expiry?.stop();
+    this.#dataWrites?.abort(UNWANTED);
     this.#unsubscribe();
     const { attempt } = this.#grant;
     removeSharedListener(attempt.session.signal, this.#sessionLost);

@@ -1,16 +1,14 @@
 import { closed, invalid } from '../../util/errors.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
-import { EXPIRING_FIELD } from '../../protocol/expiry.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { checkReason } from '../../protocol/metadata.ts';
 import { ReleaseBatch } from './release-batch.ts';
 import { requestRelease } from './release-request.ts';
 import { findSemaphore, resize } from './resize.ts';
 import { Cohort } from './cohort.ts';
-import type { HoldSpec, LockContext } from './context.ts';
+import type { ExclusiveSpec, HoldSpec, LockContext } from './context.ts';
 import { LockAll, type NamedLock } from '../hold/lock-all.ts';
 import { Lock } from '../hold/lock.ts';
-import { OverdueHolders } from './overdue-holders.ts';
 import { Recovery, type OnShutdown } from './recovery.ts';
 import { Semaphore } from '../hold/semaphore.ts';
 import { removeDead } from './try-once.ts';
@@ -23,7 +21,6 @@ let instanceCount = 0;
 /** The locks of one process in one namespace. */
 export class Locks {
   readonly recovery: Recovery;
-  readonly overdueHolders: OverdueHolders;
   readonly #number = (instanceCount += 1);
   readonly #context: LockContext;
   readonly #cohorts = new Map<string, Cohort>();
@@ -31,7 +28,6 @@ export class Locks {
 
   constructor(context: LockContext, onShutdown?: OnShutdown) {
     this.recovery = new Recovery(context, onShutdown);
-    this.overdueHolders = new OverdueHolders(context, this.#closing.signal);
     this.#context = context;
   }
 
@@ -47,12 +43,7 @@ export class Locks {
   }
 
   /** Combines locks, sorted by Lease name so that all programs acquire them in the same order. */
-  lockAll<N extends string>(
-    originals: readonly N[],
-    lockDelay?: number,
-    isExpiring = false,
-  ): LockAll<N> {
-    const expiring = isExpiring && { isExpiring, more: EXPIRING_FIELD };
+  lockAll<N extends string>(originals: readonly N[], spec: ExclusiveSpec = {}): LockAll<N> {
     const names = [...new Set(originals)];
     if (names.length === 0) {
       throw invalid('lockAll needs the name of at least one lock');
@@ -62,7 +53,7 @@ export class Locks {
     for (const name of names) {
       const { lease } = leaseName(name);
       const { lock, names: others } = byLease.get(lease) ?? {
-        lock: this.lock(name, { mode: 'exclusive', lockDelay, ...expiring }, together),
+        lock: this.lock(name, { ...spec, mode: 'exclusive' }, together),
         names: [],
       };
       byLease.set(lease, { lock, names: [...others, name] });
@@ -121,8 +112,7 @@ export class Locks {
       eventFields: () => ({ lock: name.original }),
       granter: this.#cohortOf(name, spec),
       onTimeout: () => {
-        // The next such call gets past a dead holder by itself.
-        if (spec.isExpiring) return;
+        if (spec.callerRecovers) return;
         for (const one of [...together, name]) this.recovery.onTimeout(one);
       },
       requestRelease: async (reason = '') => {

@@ -36,7 +36,7 @@ export async function tryOnce(
   data: string | undefined,
   onAttempt: (attempt: Attempt) => void,
 ): Promise<Grant | undefined> {
-  const isPolling = target.spec.isExpiring ?? false;
+  const isPolling = target.spec.callerRecovers ?? false;
   const session = await target.context.sessions.current(signal, { failsFast: true, isPolling });
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
@@ -189,7 +189,7 @@ async function isProvenDead(
 ): Promise<boolean> {
   if (entry.version > FORMAT_VERSION || context.sessions.isCurrentEntry(entry)) return false;
   context.sessions.abandonStaleEntries([entry]);
-  const waitSignal = spec.isExpiring ? AbortSignal.abort(UNWANTED) : signal;
+  const waitSignal = spec.callerRecovers ? AbortSignal.abort(UNWANTED) : signal;
   return context.deaths.provenDeadNow(entry, name.original, signal, waitSignal);
 }
 

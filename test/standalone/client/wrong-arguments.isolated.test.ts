@@ -145,8 +145,6 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     barrier: ['throws', 'a', { parties: 1 }],
     close: ['fails'],
     serverDeps: 'internal',
-    expiringLocks: 'internal',
-    serverNow: 'internal',
     waitCause: 'internal',
     semaphoreOfCommand: 'internal',
   },

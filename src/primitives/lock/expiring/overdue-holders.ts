@@ -1,16 +1,16 @@
-import type { Entry } from '../../protocol/entry.ts';
-import { leaseName, type LeaseName } from '../../protocol/lease-name.ts';
-import { recordIn } from '../../protocol/record.ts';
-import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { unlessNotFound } from '../../kube/status-error.ts';
-import { HEDGED } from '../../kube/transport/hedging.ts';
-import { FollowedSessions } from '../../session/liveness/followed-sessions.ts';
-import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
-import { inBackground } from '../../util/clock.ts';
-import { closed } from '../../util/errors.ts';
-import { Wakeup } from '../../util/wakeup.ts';
-import type { LockContext } from './context.ts';
-import { serverNow } from './expiry-publisher.ts';
+import type { Entry } from '../../../protocol/entry.ts';
+import { leaseName, type LeaseName } from '../../../protocol/lease-name.ts';
+import { recordIn } from '../../../protocol/record.ts';
+import { LeaseView } from '../../../kube/lease/lease-view.ts';
+import { unlessNotFound } from '../../../kube/status-error.ts';
+import { HEDGED } from '../../../kube/transport/hedging.ts';
+import { FollowedSessions } from '../../../session/liveness/followed-sessions.ts';
+import { addSharedListener, removeSharedListener } from '../../../util/abort-listeners.ts';
+import { inBackground } from '../../../util/clock.ts';
+import { closed } from '../../../util/errors.ts';
+import { Wakeup } from '../../../util/wakeup.ts';
+import type { LockContext } from '../context.ts';
+import { serverNow } from './expiring-entry.ts';
 
 /** The interval for checking the cached sessions, because no callback reports a renewal or the end of a lock-delay. */
 const RECHECK_MS = 250;

@@ -4,34 +4,32 @@ import {
   parseExpiry,
   TOLERANCE_MS,
   type Expiry,
-} from '../../protocol/expiry.ts';
-import { formatMetadata } from '../../protocol/metadata.ts';
-import { UNWANTED } from '../../util/abort.ts';
-import type { Attempt, LockContext, LockTarget } from './context.ts';
-import { writeData } from './own-entry.ts';
+} from '../../../protocol/expiry.ts';
+import { formatMetadata } from '../../../protocol/metadata.ts';
+import type { LockContext } from '../context.ts';
+import type { HolderEntry } from '../holder-entry.ts';
 
 export function serverNow({ api, deps }: LockContext): number {
   return estimateServerTime(api.serverTime(), deps.clock.wall());
 }
 
-/** Stores the {@link Expiry} of a holder entry. Local callers that hold the lock in turn share it. */
-export class ExpiryPublisher {
-  readonly #target: LockTarget;
-  readonly #attempt: Attempt;
-  readonly #stopped = new AbortController();
+/** A holder entry that states its {@link Expiry}. Local callers that hold the lock in turn share it. */
+export class ExpiringEntry {
+  readonly #context: LockContext;
+  readonly #entry: HolderEntry;
   /** Undefined while a write may still change it. */
   #stored: Expiry | undefined;
   #lastWrite: Promise<unknown> = Promise.resolve();
 
-  constructor(target: LockTarget, attempt: Attempt) {
-    this.#target = target;
-    this.#attempt = attempt;
-    this.#stored = parseExpiry(attempt.data);
+  constructor(context: LockContext, entry: HolderEntry) {
+    this.#context = context;
+    this.#entry = entry;
+    this.#stored = parseExpiry(entry.attempt.data);
   }
 
   /** Milliseconds until the stored end. */
   get leftMs(): number {
-    return (this.#stored?.endsAt ?? -Infinity) - serverNow(this.#target.context);
+    return (this.#stored?.endsAt ?? -Infinity) - serverNow(this.#context);
   }
 
   /** Whether the holder may rely on the stored end for this long from now. */
@@ -45,13 +43,12 @@ export class ExpiryPublisher {
    * @throws LeaseholdError if the API server rejects the write permanently
    */
   async publish(durationMs: number, lockDelay: number): Promise<boolean> {
-    const expiry = { endsAt: serverNow(this.#target.context) + durationMs, lockDelay };
+    const expiry = { endsAt: serverNow(this.#context) + durationMs, lockDelay };
     const data = formatMetadata(expiryMetadata(expiry));
+    const { attempt } = this.#entry;
     this.#stored = undefined;
-    this.#attempt.extendedLockDelay = Math.max(this.#attempt.extendedLockDelay, lockDelay);
-    const write = this.#lastWrite.then(() =>
-      writeData(this.#target, this.#attempt, data, this.#stopped.signal),
-    );
+    attempt.extendedLockDelay = Math.max(attempt.extendedLockDelay, lockDelay);
+    const write = this.#lastWrite.then(() => this.#entry.writeData(data));
     const ended = write.catch(() => undefined);
     this.#lastWrite = ended;
     const isStored = await write;
@@ -59,7 +56,8 @@ export class ExpiryPublisher {
     return isStored;
   }
 
-  stop(): void {
-    this.#stopped.abort(UNWANTED);
+  /** See {@link HolderEntry.outliveClient}. */
+  outliveClient(): void {
+    this.#entry.outliveClient();
   }
 }
