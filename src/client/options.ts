@@ -10,26 +10,26 @@ export interface ConnectOptions {
    * later. In a Pod, the default is the service account, but `connect()` fails if the Pod has a kubeconfig for another
    * cluster or namespace: see `inCluster`. Elsewhere the default is that of kubectl: `KUBECONFIG`, or `~/.kube/config`.
    */
-  readonly kubeconfig?: string | KubeConfigLike;
+  readonly kubeconfig?: string | KubeConfigLike | undefined;
   /** A context of the kubeconfig. The default is its current context. */
-  readonly context?: string;
+  readonly context?: string | undefined;
   /**
    * Whether to use the Pod's service account and ignore any kubeconfig. Without it, `connect()` fails in a Pod whose
    * kubeconfig names another cluster or namespace than the Pod's own. It excludes `kubeconfig` and `context`.
    */
-  readonly inCluster?: boolean;
+  readonly inCluster?: boolean | undefined;
   /** The namespace of the Leases. The default is that of the Pod or the context. */
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   /**
    * The name under which this process appears in Leases. The default is the Pod name, or the hostname plus the process
    * id.
    */
-  readonly identity?: string;
+  readonly identity?: string | undefined;
   /**
    * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. With a
    * minute or more, locks outlast an outage of the API server of 70 % of it. Elections have their own `ttl`.
    */
-  readonly ttl?: Duration;
+  readonly ttl?: Duration | undefined;
   /**
    * If this process crashes, its locks, terms, runs and shards pass on no sooner than this, so that requests which it
    * has already sent can finish. From 0 to `'3s'`, which is the default; at most a fifth of the TTL applies. Set 0 only
@@ -38,38 +38,38 @@ export interface ConnectOptions {
    * The delay also follows a callback that rejects after leasehold has aborted its signal. A lock, permit or shard then
    * stays held, and the outermost `run` and `close()` wait. A term or run ends at once, and its successor waits.
    */
-  readonly crashDelay?: Duration;
+  readonly crashDelay?: Duration | undefined;
   /**
    * How long an idle session keeps renewing its Lease. A session is idle if it neither holds nor waits for a lock.
    * Renewals stop after one to two times this duration, and the next lock then costs one extra write. At least `'1s'`;
    * with `Infinity`, renewals never stop. The default is `'1m'`. A group member or a running job is never idle.
    */
-  readonly restAfter?: Duration;
+  readonly restAfter?: Duration | undefined;
   /**
    * Labels for every Lease that this client creates, for example to satisfy an admission policy. They are added to
    * those in the environment variable `LEASEHOLD_LABELS`.
    */
-  readonly labels?: Readonly<Record<string, string>>;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Like `labels`, for annotations. The environment variable is `LEASEHOLD_ANNOTATIONS`. */
-  readonly annotations?: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>> | undefined;
   /**
    * A pino logger, or one with the same methods. Without `logger` and `onEvent`, only unexpected events are reported,
    * as process warnings: see `docs/reference/telemetry.md`.
    */
-  readonly logger?: EventLogger;
+  readonly logger?: EventLogger | undefined;
   /** Called with every event of locks, elections and the session. */
-  readonly onEvent?: Observer;
+  readonly onEvent?: Observer | undefined;
   /**
    * Whether `connect()` checks the RBAC permissions for locks, and fails if one is missing. The default is `true`. An
    * election needs fewer: see `docs/operations/permissions.md`.
    */
-  readonly checkPermissions?: boolean;
+  readonly checkPermissions?: boolean | undefined;
   /**
    * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.
    * Failures are reported as event `api-trouble`. Lasting problems, such as a missing permission, fail earlier: see
    * `docs/reference/client.md#configuration`.
    */
-  readonly connectTimeout?: Duration;
+  readonly connectTimeout?: Duration | undefined;
   /**
    * Whether to call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon).
    * Afterwards the signal terminates the process. The default is `false`.
@@ -80,7 +80,7 @@ export interface ConnectOptions {
    * With `'unless-handled'`, leasehold ignores any signal for which the application has a listener. The application
    * must then call `close()`.
    */
-  readonly releaseOnSignals?: boolean | 'unless-handled';
+  readonly releaseOnSignals?: boolean | 'unless-handled' | undefined;
   /**
    * Whether to exit the process with code 1 if a `run()` callback does not stop after its signal has aborted. It cannot
    * exit while the event loop is blocked. See `docs/guides/stopping-work.md`.
@@ -95,5 +95,5 @@ export interface ConnectOptions {
    *
    * A worker thread ends by an uncaught error, which ends the process unless you listen for the worker's `error` event.
    */
-  readonly exitOnStuckWork?: boolean | Duration;
+  readonly exitOnStuckWork?: boolean | Duration | undefined;
 }

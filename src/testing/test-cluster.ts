@@ -29,19 +29,19 @@ export interface TestClusterOptions {
 /** The location of a lock or an election. */
 export interface Place {
   /** The namespace of the lock or election. If omitted, the namespace `default` is used. */
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
 }
 
 /** The location of a lock. */
 export interface LockPlace extends Place {
   /** The service name of the lock servers. By default, the lock is stored in a Lease. */
-  readonly server?: string;
+  readonly server?: string | undefined;
 }
 
 /** The options of a simulated lock server process. The default `ttl` is 5 s, instead of 15 s in production. */
 export interface TestServerOptions extends TestProcessOptions {
   /** The name of the lock server's process. The default is `<service>-server-<number>`. */
-  readonly name?: string;
+  readonly name?: string | undefined;
 }
 
 const SESSION_SUFFIX = /-[0-9a-f]{8}$/;
@@ -114,8 +114,8 @@ export class TestCluster implements AsyncDisposable {
   server(service: string, options: TestServerOptions = {}): TestProcess {
     serviceNames(service);
     this.#servers += 1;
-    const { name = `${service}-server-${String(this.#servers)}`, ...others } = options;
-    const process = this.process(name, { ttl: '5s', ...others });
+    const { name = `${service}-server-${String(this.#servers)}`, ttl = '5s', ...others } = options;
+    const process = this.process(name, { ...others, ttl });
     const { leasehold } = process;
     const { namespace } = leasehold;
     const onReady = (host: ServingHost): void =>

@@ -16,15 +16,15 @@ import { PROCESS_METHODS } from './signatures.ts';
 
 export interface TestProcessOptions {
   /** The TTL of the process's session, as in `connect`. The default is 15 s. */
-  readonly ttl?: Duration;
+  readonly ttl?: Duration | undefined;
   /** As in `connect`. After {@link TestProcess.crash}, the locks of the process wait for its TTL in any case. */
-  readonly crashDelay?: Duration;
+  readonly crashDelay?: Duration | undefined;
   /** The namespace of the process. If omitted, the namespace `default` is used. */
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   /** Called with every event, see `connect`. */
-  readonly onEvent?: Observer;
+  readonly onEvent?: Observer | undefined;
   /** As in `connect`, also by default, but the exit is simulated by {@link TestProcess.crash}. */
-  readonly exitOnStuckWork?: boolean | Duration;
+  readonly exitOnStuckWork?: boolean | Duration | undefined;
 }
 
 export interface SleepOptions {

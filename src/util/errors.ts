@@ -78,15 +78,21 @@ export function textOf(error: unknown): string {
 }
 
 /**
- * Whether `error` is a {@link LeaseholdError}. If `code` is given, the error must also have that code.
+ * Whether `error` is a {@link LeaseholdError} with this code. Omit `code` to accept any.
  *
  * The function compares `name` and `code`, so it also recognizes errors from another copy of the package in the same
  * application.
  */
+export function isLeaseholdError<Code extends LeaseholdErrorCode>(
+  error: unknown,
+  code: Code,
+): error is LeaseholdError & { readonly code: Code };
+/** Whether `error` is a {@link LeaseholdError}, also one from another copy of the package. */
 export function isLeaseholdError(
   error: unknown,
   code?: LeaseholdErrorCode,
-): error is LeaseholdError {
+): error is LeaseholdError;
+export function isLeaseholdError(error: unknown, code?: LeaseholdErrorCode): boolean {
   if (code !== undefined && typeof code !== 'string') {
     throw invalid(
       "isLeaseholdError() needs one code, as a string: write (error) => isLeaseholdError(error, 'LOST'), or omit the code",

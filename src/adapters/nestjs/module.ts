@@ -26,28 +26,28 @@ import { orderHooks, Outermost, OutermostModule } from './outermost.ts';
  */
 export interface LeaseholdModuleOptions extends ConnectOptions {
   /** Whether all modules can inject the client without importing `LeaseholdModule`. The default is `false`. */
-  readonly isGlobal?: boolean;
+  readonly isGlobal?: boolean | undefined;
   /**
    * Whether this process runs `@Scheduled`, `@LeaderOnly` and `@WhileLeading` methods. If `false`, this process runs no
    * jobs and never becomes the leader, but `@Locked` still works. The default is `true`.
    */
-  readonly background?: boolean;
+  readonly background?: boolean | undefined;
   /**
    * How long the shutdown waits for running jobs and leaders to finish. The other providers close after this wait. The
    * default is 20 s, because Kubernetes kills a Pod after 30 s.
    */
-  readonly stopTimeout?: Duration;
+  readonly stopTimeout?: Duration | undefined;
 }
 
 type ClientOptions = Omit<LeaseholdModuleOptions, 'isGlobal'>;
 
 export interface LeaseholdModuleAsyncOptions {
   /** The modules that export the providers in `inject`, unless those are global. */
-  readonly imports?: NonNullable<ModuleMetadata['imports']>;
+  readonly imports?: NonNullable<ModuleMetadata['imports']> | undefined;
   /** The providers to pass to `useFactory`. */
-  readonly inject?: NonNullable<FactoryProvider['inject']>;
+  readonly inject?: NonNullable<FactoryProvider['inject']> | undefined;
   /** See {@link LeaseholdModuleOptions.isGlobal}. */
-  readonly isGlobal?: boolean;
+  readonly isGlobal?: boolean | undefined;
   /** Returns the options of {@link LeaseholdModuleOptions}, without `isGlobal`. */
   readonly useFactory: (
     /* eslint-disable-next-line @typescript-eslint/no-explicit-any -- the injected providers have no common type */
@@ -65,7 +65,7 @@ export interface LeaseholdModuleAsyncOptions {
 export class LeaseholdModule {
   /** Configures the module with static options. */
   static forRoot({ isGlobal, ...options }: LeaseholdModuleOptions = {}): DynamicModule {
-    return LeaseholdModule.forRootAsync({ isGlobal: isGlobal ?? false, useFactory: () => options });
+    return LeaseholdModule.forRootAsync({ isGlobal, useFactory: () => options });
   }
 
   /** Configures the module with options that depend on other providers. */
@@ -136,7 +136,8 @@ function buildModule(
 
 async function connectClient({ options }: OptionsHolder): Promise<Leasehold> {
   const { background: _isOn, stopTimeout: _stopTimeout, ...others } = await options;
-  return connect({ logger: nestLogger(), releaseOnSignals: 'unless-handled', ...others });
+  const { logger = nestLogger(), releaseOnSignals = 'unless-handled' } = others;
+  return connect({ ...others, logger, releaseOnSignals });
 }
 
 async function runBackground(

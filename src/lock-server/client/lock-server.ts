@@ -41,13 +41,13 @@ export class LockServer {
   }
 
   /** Returns the lock with this name, like {@link Leasehold.lock}. */
-  lock(name: string, options: { readonly lockDelay?: never } = {}): Lock {
+  lock(name: string, options: { readonly lockDelay?: undefined } = {}): Lock {
     rejectLockDelay(options);
     return this.#wrap(this.#lock(name, 'exclusive'));
   }
 
   /** Returns the read-write lock with this name, like {@link Leasehold.readWriteLock}. */
-  readWriteLock(name: string, options: { readonly lockDelay?: never } = {}): ReadWriteLock {
+  readWriteLock(name: string, options: { readonly lockDelay?: undefined } = {}): ReadWriteLock {
     rejectLockDelay(options);
     const [read, write] = [this.#lock(name, 'shared'), this.#lock(name, 'exclusive')];
     return this.#wrap(new ReadWriteLock(name, this.#wrap(read), this.#wrap(write), this.name));

@@ -34,14 +34,14 @@ export interface JoinOptions {
    * Data for the other members, such as an address: at most 256 characters as JSON, where a space counts as 6. It
    * cannot change while the member stays.
    */
-  readonly metadata?: Metadata;
+  readonly metadata?: Metadata | undefined;
   /** Cancels the `join()` call, which otherwise keeps retrying while the API server cannot be reached. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ObserveOptions {
   /** Ends the observation. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**

@@ -8,7 +8,7 @@ export interface LockOptions {
    * If the holder dies, the lock stays taken for this long, so that requests which the holder had already sent can
    * finish. It adds to the `crashDelay` of `connect`. Whole seconds up to an hour, 0 by default. Use the same value in all programs.
    */
-  readonly lockDelay?: Duration;
+  readonly lockDelay?: Duration | undefined;
 }
 
 export interface AcquireOptions {
@@ -16,9 +16,9 @@ export interface AcquireOptions {
    * How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. 0 means one try of at
    * most a second, which fails with `TIMEOUT` unless the lock is free. In `lockAll`, all locks share that second.
    */
-  readonly timeout?: Duration;
+  readonly timeout?: Duration | undefined;
   /** Stops the wait. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * If true, a call inside a `run()` callback on the same lock shares that hold, or throws its loss. If false (the
    * default), such a nested call fails with `REENTRANT`. See `docs/guides/stopping-work.md#nested-calls`.
@@ -27,30 +27,30 @@ export interface AcquireOptions {
    * next one never releases the lock. A nested `acquire` keeps nothing, and its signal aborts at the release. The
    * nested signal aborts with the outer one, but an error in a nested callback does not abort the outer signal.
    */
-  readonly reentrant?: boolean;
+  readonly reentrant?: boolean | undefined;
   /**
    * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. If false (the default), the event `deadlock`
    * only warns of it. Set this option only if the caller keeps its other locks until the wait ends: see
    * {@link DetectDeadlock}.
    */
-  readonly detectDeadlock?: DetectDeadlock;
+  readonly detectDeadlock?: DetectDeadlock | undefined;
   /**
    * How long the lock may be held, such as `'10m'`. After that time, `signal` aborts with `EXPIRED`. In `run`, the lock
    * goes to the next waiter when the callback has ended, or after 5 s. After `acquire`, it does so at once. By default
    * there is no limit. {@link Held.extend} moves it. This option costs one PUT if the lock is held for over a second.
    */
-  readonly atMost?: Duration;
+  readonly atMost?: Duration | undefined;
   /**
    * The purpose of the request, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. The JSON may have at most
    * 256 characters, and a space counts as 6. If the lock passes between callers in one process, the new caller's
    * metadata is written after one second. That write costs one PUT.
    */
-  readonly metadata?: Metadata;
+  readonly metadata?: Metadata | undefined;
 }
 
 export interface ReleaseRequest {
   /** The reason for the request, shown to the holder and in its log. At most 256 characters. */
-  readonly reason?: string;
+  readonly reason?: string | undefined;
 }
 
 /** The result of `tryRun`, if the work has run. */
@@ -88,7 +88,7 @@ export interface SemaphoreOptions extends LockOptions {
 
 export interface PermitOptions extends Omit<AcquireOptions, 'reentrant'> {
   /** How many permits to take; 1 by default. */
-  readonly permits?: number;
+  readonly permits?: number | undefined;
 }
 
 export type TryPermitOptions = Omit<PermitOptions, 'timeout' | 'detectDeadlock'>;

@@ -25,7 +25,7 @@ export interface ShardsOptions {
 
 export interface ShardsRunOptions {
   /** Stops this member. It hands its shards over, and then `run()` resolves. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Additional options that only lock servers use. */

@@ -8,9 +8,9 @@ import { addSharedListener, removeSharedListener } from '../../util/abort-listen
 /** How long a call waits. */
 export interface WaitOptions {
   /** How long to wait at most, such as `'30s'`. By default, and with `Infinity`, there is no limit. */
-  readonly timeout?: Duration;
+  readonly timeout?: Duration | undefined;
   /** Stops the wait. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface WaitSubject {

@@ -9,7 +9,7 @@ export interface ApiRequest {
   /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   /** The request body. It is a Buffer if it may be binary, such as protobuf. */
-  readonly body?: string | Buffer;
+  readonly body?: string | Buffer | undefined;
 }
 
 /** Receives the lines of a watch. */

@@ -87,6 +87,28 @@ describe('durations', () => {
     expect(() => milliseconds(duration, 'timeout')).toThrow(failure('INVALID_ARGUMENT'));
   });
 
+  it.each([
+    ['PT0.5S', 500],
+    ['PT1M30S', 90_000],
+    ['P1DT1H', 90_000_000],
+  ])('the Temporal.Duration %s has %i ms', (text, value) => {
+    expect(milliseconds(Temporal.Duration.from(text), 'timeout')).toBe(value);
+  });
+
+  it.each(['-PT1S', 'P25D', 'P1W', 'P1M', 'P1Y'])(
+    'the Temporal.Duration %s is rejected',
+    (text) => {
+      expect(() => milliseconds(Temporal.Duration.from(text), 'timeout')).toThrow(
+        failure('INVALID_ARGUMENT', `timeout is "${text}": give 0 to 596 hours`),
+      );
+    },
+  );
+
+  it('cannot be a Temporal.Instant', () => {
+    // @ts-expect-error -- JavaScript callers have no compiler
+    expect(() => limitOf(Temporal.Now.instant())).toThrow(failure('INVALID_ARGUMENT'));
+  });
+
   it('may be infinite only for the timeout of a wait', () => {
     expect(limitOf(Infinity)).toBeUndefined();
     expect(limitOf(undefined)).toBeUndefined();

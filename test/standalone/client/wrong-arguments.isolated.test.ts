@@ -241,7 +241,8 @@ describe.each(Object.keys(TABLE) as Subject[])('%s', (subject) => {
     ([method]) => !['close', 'resign', 'candidates'].includes(method),
   );
   it.each(withParameters)('%s() ignores no argument', async (method, _, args) => {
-    for (const stray of [5_000, true, ['b'], aborted, Promise.resolve(), { typo: 1 }]) {
+    const times = [Temporal.Duration.from('PT5S'), Temporal.Now.instant()];
+    for (const stray of [5_000, true, ['b'], aborted, Promise.resolve(), { typo: 1 }, ...times]) {
       const outcome = await attempt(subject, method, [...args, stray]).catch(String);
       expect(outcome).toMatch(/would ignore|has no option typo|needs one code/);
     }
@@ -260,6 +261,7 @@ it.each<[Subject, string, unknown[], string]>([
   ['lock', 'run', [Promise.resolve()], 'needs a function, not a promise'],
   ['lock', 'run', [{}, work], 'needs a function, not an object'],
   ['lock', 'acquire', [null], 'needs an options object, not null'],
+  ['lock', 'acquire', [Temporal.Duration.from('PT5S')], 'an argument that is a Temporal.Duration'],
   ['lock', 'acquire', [{ signal: new AbortController() }], 'controller.signal'],
   ['semaphore', 'acquire', [3], '{ permits, timeout }'],
   ['semaphore', 'tryAcquire', ['3'], '{ permits }'],
