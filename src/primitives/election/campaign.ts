@@ -22,7 +22,8 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { LeaseWait } from '../../kube/lease/lease-wait.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
-import type { LeaderObservation } from './observe.ts';
+import type { LeaderReporter } from './leader-reporter.ts';
+import { leaderOf, type LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 import { silentAfter, withTiming } from '../../protocol/renewal-timing.ts';
 import { isTerminating, terminatingText } from '../../protocol/terminating.ts';
@@ -42,6 +43,12 @@ export interface WonLease {
   readonly sentAt: number;
 }
 
+interface CampaignCall {
+  readonly signal: AbortSignal;
+  readonly urgency: Urgency;
+  readonly reporter: LeaderReporter;
+}
+
 /**
  * Waits until the Lease can be taken, and takes it. The Lease can be taken when it is free or missing, or when this
  * process has seen no renewal for the lease duration, measured on its own clock. See also `DeletedTerm`.
@@ -55,10 +62,12 @@ export class Campaign {
   readonly #value: string | undefined;
   readonly #signal: AbortSignal;
   readonly #urgency: Urgency;
+  readonly #reporter: LeaderReporter;
   readonly #view: LeaseView;
   readonly #retryPolicy: RetryPolicy;
   readonly #wait: LeaseWait;
   #isTerminatingReported = false;
+  #reportedLeader: string | undefined;
   #firstReadAt: number;
   /** They grow, because each timeout costs a slow server another connection. */
   readonly #firstReadTimeouts: ExponentialBackoff;
@@ -72,7 +81,7 @@ export class Campaign {
     candidate: LocalCandidate,
     observation: LeaderObservation,
     value: string | undefined,
-    { signal, urgency }: { readonly signal: AbortSignal; readonly urgency: Urgency },
+    { signal, urgency, reporter }: CampaignCall,
   ) {
     const { api, deps, name } = candidate.context;
     this.#candidate = candidate;
@@ -80,6 +89,7 @@ export class Campaign {
     this.#value = value;
     this.#signal = signal;
     this.#urgency = urgency;
+    this.#reporter = reporter;
     this.#view = new LeaseView(api, name.lease, deps);
     const most = candidate.settings.retryPeriod;
     this.#retryPolicy = new RetryPolicy(candidate.context, name.lease, { most });
@@ -152,6 +162,7 @@ export class Campaign {
     this.#retryPolicy.reset();
     // Open the connection for the takeover now. The view's polls keep it open.
     if (!this.#hasRead) void this.#read();
+    this.#reportLeader(lease);
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
     const reportAt = hasLeader ? this.#reportSilence(lease, freeAt) : Number.POSITIVE_INFINITY;
     await this.#sleepUntil(Math.min(takeAt, preemptAt, reportAt));
@@ -175,6 +186,16 @@ export class Campaign {
     if (this.#now < preemptAt) return preemptAt;
     void preemption?.requestResignation(lease, this.#signal).finally(this.#wait.wakeup.wake);
     return Number.POSITIVE_INFINITY;
+  }
+
+  /** Reports for whom this candidate waits. */
+  #reportLeader(lease: Lease | undefined): void {
+    const leader = leaderOf(lease);
+    // The Lease may still name a term of this process that has ended.
+    if (this.#observation.ownTerm && leader?.identity === this.#candidate.settings.identity) return;
+    if (leader?.identity === this.#reportedLeader) return;
+    this.#reportedLeader = leader?.identity;
+    this.#reporter.report(leader);
   }
 
   /** Reports a leader that has missed a renewal. Returns the time of the next check. */

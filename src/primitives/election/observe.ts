@@ -17,6 +17,7 @@ import { unlessNotFound } from '../../kube/status-error.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { seemsAlive } from '../../session/liveness/seems-alive.ts';
 import { Observation } from '../../util/observation.ts';
+import { termKeyOf, type LeaderReporter } from './leader-reporter.ts';
 import type { TermLease } from './term-lease.ts';
 
 /** The leader of an election, as its Lease shows it. */
@@ -64,6 +65,7 @@ export class LeaderObservation {
  */
 export async function* observeLeader(
   context: { readonly api: LeaseApi; readonly deps: Deps; readonly name: LeaseName },
+  reporter: LeaderReporter,
   fallbackSeconds: number,
   signals: readonly (AbortSignal | undefined)[],
 ): AsyncGenerator<Leader | undefined, void, undefined> {
@@ -102,14 +104,11 @@ export async function* observeLeader(
             continue;
           }
         }
-        const term = leader ? `${leader.identity} ${String(leader.since?.getTime())}` : '';
+        const term = termKeyOf(leader);
         const isNewTerm = term !== reported?.term;
         if (isNewTerm || leader?.value !== reported?.value) {
           reported = { term, value: leader?.value };
-          if (isNewTerm) {
-            const election = name.original;
-            deps.observe({ type: 'leader-changed', election, leader: leader?.identity });
-          }
+          if (isNewTerm) reporter.report(leader);
           yield leader;
           continue;
         }
@@ -121,7 +120,7 @@ export async function* observeLeader(
   }
 }
 
-function leaderOf(lease: Lease | undefined): Leader | undefined {
+export function leaderOf(lease: Lease | undefined): Leader | undefined {
   const spec = lease?.spec;
   if (!lease || isFree(lease) || !spec?.holderIdentity) return undefined;
   const since = spec.acquireTime ? new Date(spec.acquireTime) : undefined;

@@ -10,7 +10,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaseholdEvent } from '../../../src/util/events.ts';
 import { logTo } from '../../../src/client/log.ts';
 import { fanOut } from '../../../src/client/observers.ts';
-import { openTelemetry } from '../../../src/client/open-telemetry.ts';
+import { openTelemetry } from '../../../src/client/open-telemetry/open-telemetry.ts';
 import { recordingLogger } from '../support/diagnostics.ts';
 
 const acquired = {
@@ -110,6 +110,7 @@ describe('openTelemetry', () => {
     metrics.setGlobalMeterProvider({
       getMeter: () =>
         ({
+          createObservableGauge: () => ({ addCallback: () => undefined }),
           createCounter: (name: string) => ({ add: record(name) }),
           createHistogram: (name: string, { unit, advice }: MetricOptions) => {
             const buckets = advice?.explicitBucketBoundaries;
@@ -123,7 +124,7 @@ describe('openTelemetry', () => {
         ({
           startSpan: (name: string) => {
             spans.push(name);
-            return { end: () => undefined };
+            return { setAttributes: () => undefined, end: () => undefined };
           },
         }) as never,
     });
@@ -132,6 +133,7 @@ describe('openTelemetry', () => {
       ['leasehold.renewal', 's', 0.001, 3_600],
       ['leasehold.lock.wait', 's', 0.001, 3_600],
       ['leasehold.lock.hold', 's', 0.001, 3_600],
+      ['leasehold.job.run', 's', 0.001, 3_600],
     ]);
     onRenewal?.({ kind: 'term', latencyMs: 1_500 });
     observe?.(acquired);
@@ -169,6 +171,7 @@ describe('openTelemetry', () => {
     const startSpan = (name: string, { startTime, attributes }: SpanOptions) => {
       let code: SpanStatusCode | undefined;
       return {
+        setAttributes: () => undefined,
         setStatus: (given: SpanStatus) => (code = given.code),
         end: (endTime: number) => spans.push([name, endTime - Number(startTime), attributes, code]),
       };
