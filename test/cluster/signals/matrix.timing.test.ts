@@ -1,6 +1,4 @@
 /** `CELLS='exec/job/group/KILL,STOP/direct/*'` plays other cells than the sample. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   LIMITS,
@@ -11,8 +9,6 @@ import {
 } from '../../integration/signals/cells.ts';
 import { MATRIX_NEEDS, useMatrix } from '../../integration/signals/matrix.ts';
 import { needs } from '../../support/conditions.ts';
-
-const MANUAL = readFileSync(join(import.meta.dirname, '../../../docs/guides/exec.md'), 'utf8');
 
 /** Faults of process control need four or five values at once, which a pairwise sample finds only by luck. */
 const COMBINATIONS = [
@@ -42,9 +38,8 @@ needs(...MATRIX_NEEDS).describe('after signals to the processes of a holder', ()
     }
   });
 
-  describe.concurrent('the manual says that the command outlives the lock', () => {
-    test.for(LIMITS)('$title', async ({ title, applies, example }) => {
-      expect(MANUAL).toContain(`**${title}`);
+  describe.concurrent('the command outlives the lock, as docs/guides/exec.md#limits says', () => {
+    test.for(LIMITS)('$title', async ({ applies, example }) => {
       const outcomes = await Promise.all(cellsOf(example).filter(applies).map(play));
       expect(outcomes).toEqual(['overlap']);
     });

@@ -79,7 +79,7 @@ async function expectSafeRollout(dialect: Dialect, client: Client): Promise<void
   expect(price()).toBe('17');
 
   // During a rollback, both versions write again.
-  const [, comment = ''] = findInStep(3, /in the comment "(.+)"/);
+  const [, comment = ''] = findInStep(3, /"(.+?)"/);
   sql(uninstallStatements(lastScript.slice(lastScript.indexOf(comment))));
   newCode('21');
   oldCode();

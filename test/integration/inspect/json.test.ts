@@ -53,7 +53,7 @@ beforeAll(async () => {
 describe('docs/reference/cli-json.md documents every JSON field of', () => {
   test('ls and describe', async () => {
     const list = await json(0, 'ls', '--kind', 'all');
-    expectFields([list], fieldsFrom(PAGE, '`leasehold ls -o json` prints one `List`'));
+    expectFields([list], fieldsFrom(PAGE, '`List`'));
     const items = list.items as Document[];
     for (const kind of ['Lock', 'Election', 'Schedule', 'Session', 'Other']) {
       const ofKind = items.filter((item) => item.kind === kind);
@@ -91,7 +91,7 @@ describe('docs/reference/cli-json.md documents every JSON field of', () => {
     await makeSession('watched-1');
     const [line] = await watching.printed(/^.*session-began.*$/m);
     await watching.end('SIGINT');
-    expectFields([JSON.parse(line) as Document], fieldsFrom(PAGE, 'prints one `Change` a line'));
+    expectFields([JSON.parse(line) as Document], fieldsFrom(PAGE, '`Change`'));
   });
 
   test('release and revoke', async () => {

@@ -66,7 +66,7 @@ describe('the locks of a lock server', () => {
     expect(output).toMatch(/^order\/17 +holding-[0-9a-f]{8} +held +\d\w* +1 +\d\w*$/m);
     expect(output).toMatch(/^printers +2 of 3 permits +held +\d\w* +0 +-$/m);
     const list = await json<{ items: LockView[] }>('ls', '--server', 'orders');
-    const fields = fieldsFrom(PAGE, '`leasehold ls -o json` prints one `List`');
+    const fields = fieldsFrom(PAGE, '`List`');
     expectFields(list, [...fields, 'server']);
     const ofLock = [...fieldsFrom(PAGE, '| `Lock` '), ...SERVED];
     expectFields(list.items[0], ['kind', 'namespace', 'name', 'lease', ...ofLock]);

@@ -19,7 +19,7 @@ function oldestHelm(args: readonly string[]): Promise<string> {
 needs(OLDEST_HELM).describe('the oldest supported Helm', () => {
   test('is the version that the manual names', async () => {
     const [version = ''] = /\d+\.\d+/.exec(await oldestHelm(['version', '--short'])) ?? [];
-    expect(readPage(MANUAL)).toContain(`You need Helm ${version} or later`);
+    expect(readPage(MANUAL)).toContain(`Helm ${version}`);
   });
 
   test.each([

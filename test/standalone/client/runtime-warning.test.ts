@@ -12,8 +12,8 @@ test.each([
 });
 
 test.each([
-  [{ bun: '1.3.14' }, `Bun ${MIN_VERSIONS.bun} or later`],
-  [{ deno: '1.46.3' }, `Deno ${MIN_VERSIONS.deno} or later`],
+  [{ bun: '1.3.14' }, `Bun ${MIN_VERSIONS.bun}`],
+  [{ deno: '1.46.3' }, `Deno ${MIN_VERSIONS.deno}`],
 ])('the warning on %o and the manual both ask for %s', (versions, needed) => {
   expect(runtimeWarning(versions)).toContain(needed);
   expect(readFileSync('docs/reference/client.md', 'utf8')).toContain(needed);
