@@ -1,6 +1,9 @@
 /** What one run of a program has noticed. A name that ends in `(ms)` is a time, and any other is a count. */
 export type Facts = Readonly<Record<string, number>>;
 
+/** The prefix of a fact that is wrong in any version. */
+export const VIOLATION = 'violation: ';
+
 export interface Difference {
   readonly fact: string;
   /** The medians over the seeds. */
@@ -30,6 +33,12 @@ export function differencesOf(before: readonly Facts[], after: readonly Facts[])
 /** Returns how many values of a fact both versions have. A run lacks a time if the thing did not happen. */
 export function samplesOf(fact: string, before: readonly Facts[], after: readonly Facts[]): number {
   return Math.min(valuesOf(before, fact).length, valuesOf(after, fact).length);
+}
+
+/** Returns the violations that occur in any of the runs. */
+export function violationsIn(runs: readonly Facts[]): string[] {
+  const facts = new Set(runs.flatMap((run) => Object.keys(run)));
+  return [...facts].filter((fact) => fact.startsWith(VIOLATION));
 }
 
 export function kindOf(fact: string): keyof typeof TOLERANCE {

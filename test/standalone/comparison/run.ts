@@ -1,73 +1,58 @@
-/** `npm run compare` runs the same programs on the newest release and on the checkout. See CONTRIBUTING.md. */
+/** `npm run compare` reports how the same programs behave on the last release and on the checkout. See CONTRIBUTING.md. */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Worker } from '../../../harness/process/worker.ts';
 import { findRelease } from '../../../harness/util/released-build.ts';
 import { RELEASE } from '../../../harness/util/releases.ts';
-import { BREAKS } from '../../release/breaks.ts';
-import { explains, type Approval } from './approval.ts';
-import { APPROVED } from './approved.ts';
-import { EXEMPT, gapsOf } from './exempt.ts';
-import { differencesOf, samplesOf, type Difference, type Facts } from './facts.ts';
+import { counted } from '../../../src/util/text.ts';
+import { differencesOf, samplesOf, violationsIn, type Facts } from './facts.ts';
+import { detailsOf, summaryOf, violationsOf, type Result } from './report.ts';
 
-const USAGE = 'Usage: npm run compare -- [--full] [--seeds N] [PATTERN]';
-/** One seed can be luck, so a difference counts only if it holds for this many. */
-const SEEDS_TO_CONFIRM = '5';
-/** A rare event needs more seeds to yield that many times. After this multiple, its difference counts anyway. */
+const USAGE = `Usage: npm run compare -- [--full] [--details] [--seeds N] [PATTERN]
+
+Runs the programs whose name matches PATTERN on the last release and on the
+checkout, and reports the differences. Fails only on a violation.
+
+  --full      run all programs, instead of a sample
+  --details   list the differences by program, instead of grouping them
+  --seeds N   a difference must hold for this many seeds (default 5)`;
+/** A rare event needs more seeds to yield enough times. After this multiple, its difference counts anyway. */
 const MAX_SEEDS_FACTOR = 4;
 
+const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: {
-    full: { type: 'boolean', default: false },
-    seeds: { type: 'string', default: SEEDS_TO_CONFIRM },
-  },
+  options: { full: flag, details: flag, help: flag, seeds: { type: 'string', default: '5' } },
 });
-const { full } = values;
+if (values.help) {
+  console.log(USAGE);
+  process.exit();
+}
 const seeds = Number(values.seeds);
 if (!(seeds >= 1)) exitWithUsage('--seeds must be 1 or more.');
-const [pattern] = positionals;
-const approved = [
-  ...APPROVED,
-  ...BREAKS.flatMap(({ step, compare = [] }) =>
-    compare.map((difference): Approval => ({ kind: 'break', change: step, ...difference })),
-  ),
-];
-const used = new Set<Approval>();
-
-if (pattern === undefined) await checkCoverage();
+const pattern = new RegExp(positionals[0] ?? '');
 
 await using stack = new AsyncDisposableStack();
 const workers = [start(await findRelease()), start(undefined)] as const;
-const [all] = await onBoth<string[]>('list', full);
-const programs = all.filter((name) => new RegExp(pattern ?? '').test(name));
+const [all] = await onBoth<string[]>('list', values.full);
+const programs = all.filter((name) => pattern.test(name));
 if (programs.length === 0) exitWithUsage(`No program matches. The programs:\n${all.join('\n')}`);
 
 console.log(
-  `Comparing the checkout with ${RELEASE.version} in ${String(programs.length)} programs.`,
+  `Comparing the checkout with ${RELEASE.version} in ${counted(programs.length, 'program')}.`,
 );
-let failures = 0;
-for (const program of programs) report(program, await compare(program));
+const results: Result[] = [];
+for (const program of programs) results.push(await compare(program));
+const differing = results.filter(({ differences }) => differences.length > 0).length;
 const [earlierWarnings, laterWarnings] = await onBoth<Facts>('warnings');
-report('all programs', differencesOf([earlierWarnings], [laterWarnings]));
+const warnings = differencesOf([earlierWarnings], [laterWarnings]);
+results.push({ program: 'any program', differences: warnings, violations: [] });
 
-const unused = full && pattern === undefined ? approved.filter((one) => !used.has(one)) : [];
-for (const { kind, change } of used) console.log(`\nListed ${kind}: ${change}`);
-for (const { change } of unused) console.log(`\nListed, but not found: ${change}`);
-console.log(`\n${String(failures)} programs have a difference that is not listed.`);
-if (failures > 0 || unused.length > 0) {
-  console.log('Restore the behaviour, or list the difference: see CONTRIBUTING.md.');
-  process.exitCode = 1;
-}
-
-async function checkCoverage(): Promise<void> {
-  // Loading the compiler takes longer than a run of a few programs.
-  const { uncalledMethods } = await import('./coverage.ts');
-  const gaps = gapsOf(uncalledMethods(), EXEMPT);
-  if (gaps.length === 0) return;
-  console.error(['test/standalone/comparison is incomplete.', ...gaps].join('\n'));
-  process.exit(1);
-}
+const violating = results.filter(({ violations }) => violations.length > 0).length;
+const report = values.details ? detailsOf(results) : summaryOf(results);
+const totals = `Programs with a difference: ${String(differing)}. With a violation: ${String(violating)}.`;
+console.log([...report, ...violationsOf(results), '', totals].join('\n'));
+if (violating > 0) process.exitCode = 1;
 
 /** @param build - the directory of the release, or undefined for the checkout */
 function start(build: string | undefined): Worker {
@@ -85,37 +70,19 @@ function onBoth<T>(name: string, argument?: unknown): Promise<[T, T]> {
   return Promise.all([workers[0].call<T>(name, argument), workers[1].call<T>(name, argument)]);
 }
 
-/** A further seed can only remove differences, so the first one without any that are unlisted is the last. */
-async function compare(name: string): Promise<Difference[]> {
+/** One seed can be luck. A further seed can only remove differences, so the first one without any is the last. */
+async function compare(program: string): Promise<Result> {
   const before: Facts[] = [];
   const after: Facts[] = [];
   for (let seed = 1; ; seed += 1) {
-    const [earlier, later] = await onBoth<Facts>('run', { name, seed });
+    const [earlier, later] = await onBoth<Facts>('run', { name: program, seed });
     before.push(earlier);
     after.push(later);
-    const found = differencesOf(before, after);
-    const isDecided = found.every(
-      (one) => approvalOf(name, one) !== undefined || samplesOf(one.fact, before, after) >= seeds,
-    );
-    if (isDecided || seed >= MAX_SEEDS_FACTOR * seeds) return found;
+    const differences = differencesOf(before, after);
+    const isConfirmed = differences.every(({ fact }) => samplesOf(fact, before, after) >= seeds);
+    if (isConfirmed || seed >= MAX_SEEDS_FACTOR * seeds)
+      return { program, differences, violations: violationsIn(after) };
   }
-}
-
-function approvalOf(program: string, difference: Difference): Approval | undefined {
-  return approved.find((approval) => explains(approval, program, difference));
-}
-
-function report(program: string, differences: readonly Difference[]): void {
-  const lines: string[] = [];
-  for (const difference of differences) {
-    const { fact, before, after } = difference;
-    const approval = approvalOf(program, difference);
-    if (approval) used.add(approval);
-    else lines.push(`  ${fact}: ${String(before)} -> ${String(after)}`);
-  }
-  if (lines.length === 0) return;
-  console.log(['', program, ...lines].join('\n'));
-  failures += 1;
 }
 
 function exitWithUsage(problem: string): never {

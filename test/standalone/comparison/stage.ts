@@ -7,6 +7,7 @@ import type { Facts } from './facts.ts';
 import { Trace } from './trace.ts';
 
 export interface Program {
+  /** Has the form `SUBJECT: SCENARIO`. The report counts programs by their subject. */
   readonly name: string;
   run(build: Build, seed: number): Promise<Facts>;
 }

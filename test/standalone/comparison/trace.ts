@@ -1,5 +1,6 @@
 import { isPromise } from 'node:util/types';
 import { isError, unlessThrown } from '../../../src/util/errors.ts';
+import { VIOLATION } from './facts.ts';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -29,6 +30,11 @@ export class Trace {
 
   count(fact: string, times = 1): void {
     this.facts[fact] = (this.facts[fact] ?? 0) + times;
+  }
+
+  /** Records a broken guarantee. */
+  violation(what: string): void {
+    this.count(VIOLATION + what);
   }
 
   /** Counts the fact, and records when it happened first and last. */

@@ -1,12 +1,13 @@
 /** Runs programs on one build: that in `LEASEHOLD_COMPARED_BUILD`, or else the checkout. */
 import { serve } from '../../../harness/process/worker.ts';
+import { textOf } from '../../../src/util/errors.ts';
 import { installVirtualGlobals } from '../sweep/virtual-globals.ts';
 import { loadBuild } from './build.ts';
-import type { Facts } from './facts.ts';
+import { VIOLATION, type Facts } from './facts.ts';
 import { calls, teardowns } from './programs/calls.ts';
 import { generatedCallers } from './programs/generated.ts';
 import { memory } from './programs/memory.ts';
-import { methods, UNFINISHED } from './programs/methods.ts';
+import { methods } from './programs/methods.ts';
 import { survival } from './programs/survival.ts';
 import { transport } from './programs/transport.ts';
 import { genericName, type Program } from './stage.ts';
@@ -42,10 +43,10 @@ async function run({ name, seed }: { name: string; seed: number }): Promise<Fact
   if (!program) throw new Error(`there is no program "${name}"`);
   installVirtualGlobals(seed);
   unhandledRejections = 0;
-  const facts = await program.run(build, seed);
-  // A release may lack a method. In the checkout, the calls after a failure would count as covered without running.
-  if (facts[UNFINISHED] && !process.env.LEASEHOLD_COMPARED_BUILD)
-    throw new Error(`"${name}" did not finish: ${JSON.stringify(facts, undefined, 2)}`);
+  // The release may lack a method that a program calls, which must not end the comparison.
+  const facts = await program.run(build, seed).catch((error: unknown) => ({
+    [`${VIOLATION}the program throws ${textOf(error)}`]: 1,
+  }));
   return { ...facts, 'unhandled rejections': unhandledRejections };
 }
 

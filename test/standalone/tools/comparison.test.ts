@@ -1,20 +1,18 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { explains, type Approval } from '../comparison/approval.ts';
-import { APPROVED } from '../comparison/approved.ts';
 import { loadBuild } from '../comparison/build.ts';
-import { gapsOf } from '../comparison/exempt.ts';
-import { differencesOf, samplesOf, type Facts } from '../comparison/facts.ts';
+import { differencesOf, samplesOf, violationsIn, type Facts } from '../comparison/facts.ts';
 import { calls } from '../comparison/programs/calls.ts';
+import { detailsOf, summaryOf, type Result } from '../comparison/report.ts';
+import { Trace } from '../comparison/trace.ts';
 
-it('each listed correction names a test that exists', () => {
-  const missing = APPROVED.filter((one) => one.kind === 'correction').filter(
-    ({ test }) =>
-      !readFileSync(join(import.meta.dirname, '../..', test.file), 'utf8').includes(test.title),
-  );
-  expect(missing).toEqual([]);
-});
+function result(program: string, facts: Record<string, [number, number]>): Result {
+  const differences = Object.entries(facts).map(([fact, [before, after]]) => ({
+    fact,
+    before,
+    after,
+  }));
+  return { program, differences, violations: [] };
+}
 
 it.each<[string, Facts[], Facts[], string[]]>([
   ['a new fact', [{}], [{ fails: 1 }], ['fails']],
@@ -33,25 +31,46 @@ it.each<[string, Facts[], Facts[], string[]]>([
   expect(differencesOf(before, after).map(({ fact }) => fact)).toEqual(facts);
 });
 
-it.each([
-  ['self emits long-wait', 0, true],
-  ['self emits long-wait', 2, false],
-  ['self call fails with LOST', 0, false],
-  ['self work aborts with LOST', 0, false],
-  ['self close resolves, longest (ms)', 0, false],
-])('whether an addition can explain "%s" that was %i is %s', (fact, before, isExplained) => {
-  const addition: Approval = { kind: 'addition', change: 'anything', programs: /./, facts: /./ };
-  expect(explains(addition, 'a program', { fact, before, after: 1 })).toBe(isExplained);
+it('a violation counts even if only one seed shows it', () => {
+  const trace = new Trace(() => 0);
+  trace.count('self call fails with LOST');
+  trace.violation('stale data passed the fence');
+  expect(violationsIn([{}, trace.facts, {}])).toEqual(['violation: stale data passed the fence']);
 });
 
-it.each([
-  ['a sends PUT x', 2, true],
-  ['a sends PUT x', 0, false],
-  ['a.run resolves', 2, false],
-  ['a.run resolves, longest (ms)', 2, false],
-])('whether a tie can explain "%s" that goes from %i to 1 is %s', (fact, before, isExplained) => {
-  const tie: Approval = { kind: 'tie', change: 'anything', programs: /./, facts: /./ };
-  expect(explains(tie, 'a program', { fact, before, after: 1 })).toBe(isExplained);
+it('the report lists a change once for all processes, with its subjects and its largest example', () => {
+  const lines = summaryOf([
+    result('job.run: alone', { 'self emits lost, first at (ms)': [1_000, 4_000] }),
+    result('lock.run: paused', { 'rival-a emits lost, last at (ms)': [1_000, 9_000] }),
+    result('lock.run: alone', { 'self emits lost, first at (ms)': [1_000, 2_000] }),
+    result('lock.run: unchanged', {}),
+  ]);
+  expect(lines.filter(Boolean)).toEqual([
+    '## Only times',
+    'emits lost: later',
+    '  in 3 programs: lock.run (2), job.run (1)',
+    '  such as "lock.run: paused"',
+    '    rival-a emits lost, last at (ms): 1000 -> 9000',
+  ]);
+});
+
+it('the report begins with results, keeps opposite changes apart, and joins changes of the same programs', () => {
+  const lines = summaryOf([
+    result('a: one', { 'self sends PUT x': [1, 2] }),
+    result('a: two', { 'self sends PUT x': [2, 1] }),
+    result('b: one', { 'self.lock.run fails with LOST': [0, 1], 'self.lock.run resolves': [1, 0] }),
+  ]);
+  expect(lines.filter((line) => !line.startsWith(' '))).toEqual([
+    ...['', '## Results', '', 'run fails with LOST: more', 'run resolves: fewer'],
+    ...['', '## Only requests', '', 'sends PUT: more', '', 'sends PUT: fewer'],
+  ]);
+});
+
+it('only the details have the times and requests of a program whose events differ', () => {
+  const results = [result('a: one', { 'self emits lost': [0, 1], 'self sends PUT x': [1, 2] })];
+  expect(summaryOf(results).join()).toContain('emits lost');
+  expect(summaryOf(results).join()).not.toContain('sends PUT');
+  expect(detailsOf(results).join()).toContain('sends PUT');
 });
 
 it('each run is a sample of a count, but not of the time of something that did not happen', () => {
@@ -72,14 +91,5 @@ it('each compared entry point runs its work', async () => {
     if (!facts['self starts its work']) idle.push(program.name);
   }
   // This one is rejected, because its enclosing hold has expired.
-  expect(idle).toEqual(['@Locked as a cleanup returns, alone, long-lived']);
-});
-
-it('an uncalled method needs an exemption, and an exemption needs an uncalled method', () => {
-  const exempt = [{ methods: /^Lock\.status$/, reason: 'any' }];
-  expect(gapsOf(['Lock.status'], exempt)).toEqual([]);
-  expect(gapsOf(['Lock.run'], exempt)).toEqual([
-    expect.stringContaining('No program calls Lock.run'),
-    expect.stringContaining('remove it'),
-  ]);
+  expect(idle).toEqual(['@Locked as a cleanup: returns, alone, long-lived']);
 });

@@ -86,7 +86,7 @@ export function* calls(isFull: boolean): Iterable<Program> {
           // Apart from the crash delay, a rejection behaves like the other ends in each situation.
           const isCrossed = isFull && behavior !== 'rejects on its signal';
           if (!isCrossed && !isQuick(behavior, situation, lifetime)) continue;
-          yield inTestCluster(`${api} ${behavior}, ${situation}, ${lifetime}`, async (stage) => {
+          yield inTestCluster(`${api}: ${behavior}, ${situation}, ${lifetime}`, async (stage) => {
             const { cluster, trace } = stage;
             if (api.includes('lock server')) cluster.server(SERVICE);
             const [self, rival] = [cluster.process('self'), cluster.process('rival')];
@@ -133,7 +133,7 @@ function traced({ trace }: Stage, process: string, work: Work): Work {
 export function* teardowns(): Iterable<Program> {
   for (const [api, enter] of Object.entries(ENTRY_POINTS)) {
     yield inTestCluster(
-      `${api} behind a dead rival, closed while the time stands still`,
+      `${api}: behind a dead rival, closed while the time stands still`,
       async (stage) => {
         const { cluster, trace } = stage;
         if (api.includes('lock server')) cluster.server(SERVICE);

@@ -60,11 +60,18 @@ function startService(client: Leasehold, { build }: Stage) {
   });
 }
 
-function scheduled(below: (nest: Stage['build']['nest']) => unknown[]): EntryPoint {
+type Decorators = (nest: Stage['build']['nest']) => unknown[];
+
+/** The module itself calls the decorated method. */
+function inBackground(decorators: Decorators): EntryPoint {
   return async (client, work, { build }) => {
-    const tick = [build.nest.Scheduled('x', JOB), ...below(build.nest)];
-    await startNest(build, client, { tick }, () => work(build.nest.currentHold));
+    const task = decorators(build.nest);
+    await startNest(build, client, { task }, () => work(build.nest.currentHold));
   };
+}
+
+function scheduled(below: Decorators): EntryPoint {
+  return inBackground((nest) => [nest.Scheduled('x', JOB), ...below(nest)]);
 }
 
 export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
@@ -73,6 +80,7 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
   'lock.run with timeout 0': run((client) => client.lock('x'), { timeout: 0 }),
   'lock.acquire': acquire((client) => client.lock('x').acquire(WAIT)),
   'lock.tryAcquire': acquire((client) => client.lock('x').tryAcquire()),
+  'lock.tryRun': (client, work) => client.lock('x').tryRun((held) => work(() => held)),
   'a reentrant lock.run': (client, work) => {
     const lock = client.lock('x');
     return lock.run(() => lock.run((held) => work(() => held), { reentrant: true }), WAIT);
@@ -111,6 +119,7 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
       firstAbort(build.nest.currentHold().signal).then(() => service.locked(work)),
     ),
   ),
+  '@WhileLeading': inBackground(({ WhileLeading }) => [WhileLeading('x')]),
   '@Scheduled': scheduled(() => []),
   '@Scheduled with @Locked': scheduled(({ Locked }) => [Locked('y')]),
   '@Scheduled with @LeaderOnly': scheduled(({ LeaderOnly }) => [LeaderOnly('leader')]),

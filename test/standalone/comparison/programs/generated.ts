@@ -23,7 +23,7 @@ export async function* generatedCallers(build: Build, count: number): AsyncItera
     });
     for (const [index, sample] of samples.entries()) {
       yield inTestCluster(
-        `generated callers ${String(index)} of ${api}${featuresOf(sample)}`,
+        `${api}: generated callers ${String(index)}${featuresOf(sample)}`,
         async ({ cluster, trace }) => {
           if (traits.hasServer) cluster.server(SERVICE);
           const traced: Connect = async (client) =>
@@ -31,14 +31,14 @@ export async function* generatedCallers(build: Build, count: number): AsyncItera
           const violations = await new Scenario(cluster, traced, traits)
             .run(...sample)
             .catch(() => ['a hang']);
-          trace.count('violations', violations.length);
+          for (const violation of violations) trace.violation(violation);
         },
       );
     }
   }
 }
 
-/** Names what a sample uses, so that a listed difference can exempt only those samples. */
+/** Names what a sample uses, so that the report shows what the programs with a difference share. */
 function featuresOf([first, second, sharesProcess]: readonly [Plan, Plan, boolean]): string {
   return [
     (first.atMost ?? second.atMost) === undefined ? '' : ', with atMost',

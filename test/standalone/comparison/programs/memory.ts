@@ -44,7 +44,7 @@ const SHAPES: Record<string, Shape> = {
 export function* memory(): Iterable<Program> {
   for (const [name, shape] of Object.entries(SHAPES)) {
     yield inTestCluster(
-      `memory of many calls of ${name} that leave an abort listener`,
+      `memory: many calls of ${name} that leave an abort listener`,
       async (stage) => {
         const requests: WeakRef<object>[] = [];
         const work: Work = ({ signal }) => {

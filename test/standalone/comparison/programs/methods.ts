@@ -11,8 +11,6 @@ import { inTestCluster, type Program } from '../stage.ts';
 import type { Trace } from '../trace.ts';
 import { kubeconfig, overHttp } from './transport.ts';
 
-export const UNFINISHED = 'the program does not finish';
-
 const LATENCY_MS = 20;
 const MAX_DURATION_MS = 120_000;
 /** The time after which all processes have noticed a change. */
@@ -251,7 +249,7 @@ export function* methods(): Iterable<Program> {
         () => false,
       );
       if (!(await time.settled(Promise.race([ended, sleep(MAX_DURATION_MS)]))))
-        trace.count(UNFINISHED);
+        trace.violation('the program does not finish');
     });
   }
 

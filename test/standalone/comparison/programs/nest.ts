@@ -10,7 +10,7 @@ type Method = (work: Work) => Promise<unknown>;
  * Starts a NestJS application with one provider. Each of its methods calls the function that it is given.
  *
  * @param decorators - those of each method, from top to bottom
- * @param scheduled - what a method calls if a job has started it
+ * @param scheduled - what a method calls if a job or a term has started it
  */
 export async function startNest<Name extends string>(
   { nest }: Build,

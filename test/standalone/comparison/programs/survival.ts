@@ -1,6 +1,4 @@
 /** The table of crashes and rollouts, in a `TestCluster`. That has no operator and no silent failover. */
-import type { Leasehold } from '../../../../src/index.ts';
-import { serve } from '../../../../src/lock-server/server/serve.ts';
 import type { Grant } from '../../sim/invariants/claims.ts';
 import type { Driver } from '../../across-primitives/survival/drivers.ts';
 import { Pod, type PodCluster, type Settings } from '../../across-primitives/survival/pod.ts';
@@ -26,16 +24,7 @@ const FAULTS = {
   'a shutdown': (holder: Pod) => void holder.terminate(),
 };
 
-/** The client of release 0.12 runs a lock server through an internal method. */
-function serveInBuild(
-  client: Leasehold & { serve?(name: string, options: { signal: AbortSignal }): Promise<void> },
-  name: string,
-  signal: AbortSignal,
-): Promise<void> {
-  return client.serve?.(name, { signal }) ?? serve(client, name, { signal });
-}
-
-/** Checks nothing: what goes wrong in only one version shows in the trace. */
+/** Asserts nothing: what goes wrong shows in the trace. */
 class TracedCluster implements PodCluster {
   readonly time: PodCluster['time'];
   limit: number | undefined;
@@ -58,7 +47,7 @@ class TracedCluster implements PodCluster {
   }
 
   pod(role: string, settings: Settings): Promise<Pod> {
-    const { cluster, trace } = this.#stage;
+    const { build, cluster, trace } = this.#stage;
     const process = cluster.process(`${role}-${String(this.#pods++)}`, { ttl: settings.ttl });
     const client = trace.wrap(role, process.leasehold);
     const pod = new Pod(this, settings, {
@@ -67,7 +56,7 @@ class TracedCluster implements PodCluster {
       events: process.events,
       isAlive: () => true,
       serve: (name, signal) =>
-        trace.call(`${role}.serve`, serveInBuild(process.leasehold, name, signal)),
+        trace.call(`${role}.serve`, build.server.serve(process.leasehold, name, { signal })),
       closeOnSignal: () => client.close(),
       kill: () => process.crash(),
       disconnect: () => process.disconnect(),
@@ -81,7 +70,7 @@ class TracedCluster implements PodCluster {
   }
 
   atMostOnce(what: string): void {
-    if (this.#seen.has(what)) this.#stage.trace.count('something occurs twice');
+    if (this.#seen.has(what)) this.#stage.trace.violation('something occurs twice');
     this.#seen.add(what);
   }
 
@@ -97,7 +86,7 @@ export function* survival(isFull: boolean): Iterable<Program> {
       for (const [name, driver] of faultTable(ttl))
         for (const [fault, inject] of Object.entries(FAULTS)) {
           if (!isFull && isShortLived && fault !== 'a crash') continue;
-          yield inTestCluster(`${name} after ${fault}, ${suffix}`, (stage) =>
+          yield inTestCluster(`${name}: after ${fault}, ${suffix}`, (stage) =>
             afterFault(new TracedCluster(stage), driver, inject, { ttl }, isShortLived),
           );
         }
@@ -143,8 +132,8 @@ function* rollouts(
 ): Iterable<[string, Driver, readonly [Settings, Settings], Procedure | undefined]> {
   const other = { ttl: ttl === LONG_TTL ? DEFAULT_TTL : LONG_TTL };
   for (const [name, driver, procedure] of TTL_TABLE)
-    yield [`${name} in a rollout of the other TTL`, driver, [{ ttl }, other], procedure];
+    yield [`${name}: in a rollout of the other TTL`, driver, [{ ttl }, other], procedure];
   for (const [name, driver, low, high, procedure] of SETTINGS_TABLE)
     for (const { title, settings } of bothWays(ttl, low, high))
-      yield [`${name} in ${title}`, driver, settings, procedure];
+      yield [`${name}: in ${title}`, driver, settings, procedure];
 }

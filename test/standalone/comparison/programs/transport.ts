@@ -66,7 +66,7 @@ export function* transport(isFull: boolean): Iterable<Program> {
   for (const size of isFull ? [50, 100, 150, 180, 250, 350, 1_000] : [50, 180])
     for (const [kind, call] of Object.entries(BATCH_CALLS)) {
       yield overHttp(
-        `a batch of ${String(size)} calls with ${kind}`,
+        `transport: a batch of ${String(size)} calls with ${kind}`,
         async ({ server, time, connect }) => {
           const client = await connect('self');
           server.degrade(LATENCY_MS, FAULTS.healthy);
@@ -81,7 +81,7 @@ export function* transport(isFull: boolean): Iterable<Program> {
   for (const fault of ['silent-watches', 'failover', 'healthy'] as const)
     for (const count of isFull ? [1, 4, 10, 40, 100] : [1, 20]) {
       yield overHttp(
-        `${String(count)} awaited locks, ${fault}`,
+        `transport: ${String(count)} awaited locks, ${fault}`,
         async ({ server, time, connect }) => {
           const [holder, waiter] = [await connect('holder'), await connect('waiter')];
           const names = Array.from({ length: count }, (_, index) => `tenant-${String(index)}`);
