@@ -39,9 +39,10 @@ export async function compareWithRelease(count: number, build: boolean): Promise
     // The records are in files, and following the logs would only cost CPU time.
     world.logs.end();
     // The crash delay would hide any slowdown.
-    const rows = KINDS.flatMap((kind) => [{ ...kind, crashDelay: '0s' }, released(kind)]).map(
-      (kind) => ({ world, kind }),
-    );
+    const rows = KINDS.flatMap((kind) => [kind, released(kind)]).map((kind) => ({
+      world,
+      kind: { ...kind, crashDelay: '0s' },
+    }));
     // Run forwards and then backwards, so that neither version always fails first.
     return samplesOf(
       signalFailures(cluster, rows, Math.ceil(count / 2), FAILURES),

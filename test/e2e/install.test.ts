@@ -15,7 +15,7 @@ let release: string;
 
 const world = useWorld();
 
-// The first run builds all released versions, which can take longer than a test may.
+// The first run builds the last release, which can take longer than a test may.
 beforeAll(findRelease, 900_000);
 
 beforeEach(() => {
@@ -129,7 +129,7 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
   await expectStillHeld(holding);
 });
 
-test('an upgrade from the chart of the last release keeps every lock, and turns Pod locks on', async () => {
+test('an upgrade from the chart of the last release keeps every lock, and keeps Pod locks on', async () => {
   const before = join(RELEASE_DIRECTORY, 'charts/leasehold');
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
   await helm(

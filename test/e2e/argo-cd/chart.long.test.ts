@@ -90,16 +90,16 @@ withArgoCd.describe('the chart with all features, under Argo CD', () => {
         ]);
     });
 
-    test('turns Pod locks on in an upgrade from the defaults of the last release, and off in its rollback', async () => {
+    test('turns Pod locks on in an upgrade from the last release without them, and off in its rollback', async () => {
       await using site = await Site.open({ otherCharts: [join(await findRelease(), chart)] });
       const { client, namespace } = site.world;
       await site.world.kubectl('wait', 'serviceaccount/default', '--for=create', '--timeout=150s');
-      const values = { operator: { createLease: false } };
-      for (const [version, fate] of [
-        [RELEASE.version, 'runs'],
-        [VERSION, 'gated'],
-        [RELEASE.version, 'runs'],
+      for (const [version, podLocks, fate] of [
+        [RELEASE.version, false, 'runs'],
+        [VERSION, true, 'gated'],
+        [RELEASE.version, false, 'runs'],
       ] as const) {
+        const values = { operator: { createLease: false, podLocks } };
         await expectAfterSync(await site.install({ version, values, syncOptions }), SYNCED);
         await expect.poll(() => fateOfLabelledPod(client, namespace)).toBe(fate);
       }

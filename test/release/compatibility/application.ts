@@ -23,7 +23,7 @@ export interface ApplicationSettings {
    * tests in which no leader dies.
    */
   readonly hasLongTerms?: boolean;
-  /** How long an idle session lives before it is deleted. The first two released versions do not have this option. */
+  /** How long an idle session lives before it is deleted. */
   readonly restAfter?: string;
   /** The Pod in whose container `main` the application claims to run. */
   readonly pod?: { readonly name: string; readonly uid: string };
@@ -209,10 +209,7 @@ const work = {
   runDaily: async (name: string): Promise<boolean> => {
     return (await client.job(name, DAILY).tryRun(() => identity)) !== undefined;
   },
-  /**
-   * Tries to run today's job with a callback that fails, and returns whether the callback ran. Version 0.1.0 does not
-   * retry failed jobs.
-   */
+  /** Tries to run today's job with a callback that fails, and returns whether the callback ran. */
   failDaily: async (name: string): Promise<boolean> => {
     let hasTried = false;
     const job = client.job(name, { ...DAILY, retries: 1 });
@@ -229,7 +226,7 @@ const work = {
     void job.run(() => undefined, { signal: ending.signal });
     return Promise.resolve();
   },
-  /** Pauses, resumes or triggers a job. Version 0.1.0 does not support this. */
+  /** Pauses, resumes or triggers a job. */
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
     await client.job(name, DAILY)[what]();
   },

@@ -18,14 +18,6 @@ const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
  * JSON Schema keywords whose values must not change in a later version of the chart. Removing the keyword is allowed.
  */
 const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
-/**
- * Maps a pattern in the released schema to its replacement in the current schema. The replacement accepts every string
- * that the old pattern accepts.
- */
-const WIDENED_PATTERNS: Readonly<Record<string, string>> = {
-  '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
-  '^[1-9][0-9]*(s|m)$': '^[1-9][0-9]*(s|m|m[0-9]+s)$',
-};
 
 function schemaOf(project: string): Schema {
   const text = readFileSync(join(project, 'charts/leasehold/values.schema.json'), 'utf8');
@@ -65,7 +57,7 @@ function incompatibilities(
       ? limit(now, name, -Infinity) > limit(before, name, -Infinity)
       : MAX_KEYWORDS.includes(name)
         ? limit(now, name, Infinity) < limit(before, name, Infinity)
-        : ![undefined, before[name], WIDENED_PATTERNS[String(before[name])]].includes(now[name]);
+        : ![undefined, before[name]].includes(now[name]);
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
   }
   const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));
@@ -84,7 +76,7 @@ function incompatibilities(
 describe('the chart, compared with the released chart,', () => {
   const root = join(import.meta.dirname, '../../..');
   /** The Helm values files from the chart tests of the released version. */
-  const files = globSync(join(PACKAGES.released, 'test/{,cluster/}chart/*.yaml'));
+  const files = globSync(join(PACKAGES.released, 'test/cluster/chart/*.yaml'));
   const values: [string, string[]][] = [
     ['no values', []],
     ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),

@@ -35,7 +35,6 @@ function manualOf(help: string): Manual {
 async function manualsOf(version: Version): Promise<Record<string, Manual>> {
   const help = await helpOf(version);
   const manuals: Record<string, Manual> = { leasehold: manualOf(help) };
-  // Released versions have one list of commands. Later versions have one list per task.
   const list = help.match(/^.*Commands:\n(?: .*\n)+/gm)?.join('') ?? '';
   for (const [, command = ''] of list.matchAll(/^ {2}([a-z]+) /gm)) {
     manuals[command] = manualOf(await helpOf(version, command));

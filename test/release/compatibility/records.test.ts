@@ -65,9 +65,6 @@ describe('the current CLI prints all fields that the released CLI prints, for th
       VERSIONS.map(async (version) => (await json(version, 'doctor')).findings as Document[]),
     );
     for (const finding of released ?? []) {
-      // Each of the two test processes waits for the other process's lock. The released version may report a stuck
-      // queue where the current version reports a deadlock.
-      if (finding.check === 'stuck' && current?.some(({ check }) => check === 'deadlock')) continue;
       expect(current).toContainEqual(expect.objectContaining({ check: finding.check }));
     }
   });

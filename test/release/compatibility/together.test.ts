@@ -118,7 +118,7 @@ describe.for(BOTH_WAYS)(
       expect(await b.call('runDaily', job)).toBe(false);
     });
 
-    it('retry a failed job only if the failed run came from a version that supports retries', async () => {
+    it('share the retries of a failed job', async () => {
       const job = named('failing');
       expect(await a.call('failDaily', job)).toBe(true);
       expect(await b.call('failDaily', job)).toBe(true);

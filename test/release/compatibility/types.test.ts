@@ -1,4 +1,4 @@
-import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { unlisted } from '../breaks.ts';
@@ -42,12 +42,11 @@ it('the type declarations are compatible with the released declarations, and kee
   // current client to these modules. The compatibility of the client type is checked below.
   for (const name of ['redlock', 'nestjs']) {
     const path = join(old, name, 'index.d.ts');
-    if (!existsSync(path)) continue;
     const text = readFileSync(path, 'utf8').replace(/"\.\.\/\w+\.js"/g, '"../../current/index.ts"');
     writeFileSync(path, text);
   }
   const modules = globSync('{index,{testing,redlock,nestjs}/index}.d.ts', { cwd: old });
-  expect(modules.length).toBeGreaterThan(1);
+  expect(modules).toHaveLength(4);
   const exported = exportsOf(modules.map((file) => join(old, file)));
   const files = modules.flatMap((file, index) => {
     const module = file.replace('.d.ts', '.ts');
@@ -92,7 +91,7 @@ it("the released version's code samples and examples compile against the current
   const given = join(directory, 'given.d.ts');
   writeFileSync(given, surroundings.replace('../src/index.ts', 'leasehold'));
   // Skip the reference pages: their code blocks are signatures, which do not compile on their own.
-  const exclude = ['docs/reference*.md', 'docs/reference/library*.md'];
+  const exclude = ['docs/reference/library*.md'];
   const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: released, exclude });
   const files = pages.flatMap((page) => {
     const text = readFileSync(join(released, page), 'utf8');

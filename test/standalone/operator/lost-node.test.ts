@@ -400,7 +400,7 @@ describe('a container that was killed and restarted while no operator was watchi
     expect(taken).toEqual(['term', 'lock']);
   });
 
-  test('waits for that third if its session states no interval, as those of version 0.3.0', async () => {
+  test('waits for that third if its session states no interval', async () => {
     const pod = await holder();
     const metadata = { annotations: { [TIMING_ANNOTATION]: null } };
     await world.patchLease(world.sessionOf('holder').name, { metadata });

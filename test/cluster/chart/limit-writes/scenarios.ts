@@ -133,8 +133,6 @@ export function testWritesOf(operator: OperatorUnderTest): void {
     const metadata = { labels: { [ROLE_LABEL]: null } };
     await site.cluster.expect('PATCH', leasePath(namespace, 'database'), { metadata });
     await site.cluster.expect('DELETE', podsPath(namespace, first));
-    // Released operators notice such a lock only when a Pod requests it.
-    await queuePod(namespace);
     await untilUngated(namespace, second);
   });
 }

@@ -23,7 +23,7 @@ export const podLocks: Rules = {
     replace: 'ttl: 3,',
     also: [
       { find: 'leaseDurationSeconds: NEVER_EXPIRES,', replace: 'leaseDurationSeconds: 3,' },
-      // Current clients never let the session of a Pod expire. Released clients rely on the TTL alone.
+      // Clients also recognize the entry of a Pod, whatever its TTL.
       {
         file: 'src/session/liveness/watched-session.ts',
         find: 'this.#isOfPod = podOfEntry(entry) !== undefined;',
