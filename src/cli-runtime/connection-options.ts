@@ -136,6 +136,8 @@ export function warningPrinter(): (event: LeaseholdEvent) => void {
       printApiWarning(event.warning);
     } else if (event.type === 'container-unknown') {
       printOnce(`warning: ${event.warning}`);
+    } else if (event.type === 'trigger-expired') {
+      printMessage(`a trigger of job ${event.schedule} has expired: a sidecar takes no triggers`);
     } else if (event.type === 'shard-failed') {
       printOnce(messageText(messageOfEvent(event)));
     } else if (event.type === 'unreadable') {

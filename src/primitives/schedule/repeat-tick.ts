@@ -1,18 +1,15 @@
 import { pause } from '../../util/clock.ts';
-import { GRACE_MS } from '../../callbacks/stop-monitor.ts';
 import { isSettled } from '../../protocol/unfinished-ticks.ts';
 import type { RunEntry, RunRequest } from '../../protocol/schedule.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
-import { isMissing } from '../../kube/outcome.ts';
-import { awaitRun, findJob, requestRun, type RequestOutcome } from './pause-and-trigger.ts';
+import { awaitEnd, awaitRun, type AwaitOptions, type RequestOutcome } from './await-run.ts';
+import { findJob, requestRun } from './pause-and-trigger.ts';
 
 const POLL_MS = 1_000;
 /** A job whose scheduled runs follow each other without a gap would otherwise keep the caller waiting for ever. */
 const MAX_AWAITED_TICKS = 3;
 
-interface RepeatOptions {
-  readonly signal?: AbortSignal;
-  readonly onWait?: (run: RunEntry) => void;
+interface RepeatOptions extends AwaitOptions {
   readonly onRequested?: () => Promise<void>;
 }
 
@@ -57,37 +54,10 @@ export async function repeatTick(
       continue;
     }
     await onRequested?.();
-    const outcome = await awaitRun(casContext, lease, request, signal);
+    const outcome = await awaitRun(casContext, lease, request, { signal });
     if (outcome.kind !== 'not-begun') return outcome;
     // Another run may have begun first.
     hasExpired = true;
   }
   return { kind: 'not-begun' };
-}
-
-/** Resolves when the run has ended, has exceeded its stored time limit, or its session was not renewed for a TTL. */
-async function awaitEnd(
-  casContext: CasContext,
-  name: string,
-  { id, session, ttl }: RunEntry,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const { api, clock } = casContext;
-  let renewal: string | undefined;
-  let checkAt = clock.now();
-  while (!signal?.aborted) {
-    if (clock.now() >= checkAt) {
-      const read = await api.get(session);
-      if (isMissing(read)) return;
-      if (read.kind === 'done') {
-        if (read.body.metadata.resourceVersion === renewal) return;
-        renewal = read.body.metadata.resourceVersion;
-      }
-      checkAt = clock.now() + ttl * 1_000;
-    }
-    await pause(clock, POLL_MS, signal);
-    const job = await findJob(casContext, name);
-    const run = job?.record.run;
-    if (!job || run?.id !== id || job.now() > run.began + run.atMost + GRACE_MS) return;
-  }
 }

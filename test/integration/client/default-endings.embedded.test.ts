@@ -86,10 +86,12 @@ it('a stuck leader under a debugger is only reported', async () => {
   expect(await program.end('SIGKILL')).toMatchObject({ signal: 'SIGKILL' });
 });
 
-it('a script whose run of a job never settles ends after close(), and not at the next tick', async () => {
+it('a script whose stopped run of a job never settles ends after close(), and not at the next tick', async () => {
   const { program } = await working(`
-    const hang = () => new Promise(() => console.log('works'));
-    await leasehold.job('x', { cron: '0 0 1 1 *', atMost: '3s' }).tryRun(hang).catch(() => {});
+    const stop = new AbortController();
+    const hang = () => new Promise(() => (console.log('works'), stop.abort()));
+    const job = leasehold.job('x', { cron: '0 0 1 1 *', atMost: '3s' });
+    await job.tryRun(hang, { signal: stop.signal }).catch(() => {});
     await leasehold.close();`);
   expect(await program.finished).toMatchObject({ code: 0 });
 });

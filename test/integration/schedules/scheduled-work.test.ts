@@ -175,3 +175,39 @@ test(
     expect((await running)[0]?.tick.getUTCFullYear()).toBeLessThan(2100);
   },
 );
+
+test(
+  '`leasehold trigger` waits for the run in progress, and `leasehold pause` says how to withdraw it',
+  { tags: 'long' },
+  async () => {
+    const stop = new AbortController();
+    const gate: PromiseWithResolvers<void> = Promise.withResolvers();
+    const began: PromiseWithResolvers<void> = Promise.withResolvers();
+    const job = clients[0]?.leasehold.job('busy', { cron: '0 0 1 1 *', atMost: '5m' });
+    await job?.trigger();
+    const life = job?.run(() => (began.resolve(), gate.promise), { signal: stop.signal });
+    await began.promise;
+    await job?.trigger();
+    const paused = await fixture().run('pause', 'busy', '--yes', '-o', 'json');
+    expect(JSON.parse(paused.output)).toMatchObject({ result: 'paused', triggerPending: true });
+
+    // The effect of the advised command.
+    const [, name = '', key = ''] =
+      /kubectl annotate lease (\S+) (\S+)- /.exec(paused.errors) ?? [];
+    const { metadata, ...lease } = await fixture().mustLease(name);
+    const annotations = { ...metadata.annotations, [key]: undefined };
+    const { cluster, namespace } = fixture();
+    const edited = { ...lease, metadata: { ...metadata, annotations } };
+    await cluster.expect('PUT', leasePath(namespace, name), edited);
+    const again = await fixture().run('pause', 'busy', '--yes', '-o', 'json');
+    expect(JSON.parse(again.output)).toMatchObject({ result: 'already', triggerPending: false });
+
+    const trigger = fixture().start('trigger', 'busy', '--yes');
+    await trigger.printed(/Waiting for the run in a to end/);
+    gate.resolve();
+    await trigger.printed(/Job busy is running in a/);
+    expect(await trigger.finished).toMatchObject({ code: 0 });
+    stop.abort();
+    await life;
+  },
+);

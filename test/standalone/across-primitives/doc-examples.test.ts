@@ -1,7 +1,7 @@
 import { compileFunction } from 'node:vm';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
-import { untilAborted, type Leadership } from '../../../src/index.ts';
+import { isLeaseholdError, untilAborted, type Leadership } from '../../../src/index.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { outcomeOf } from '../support/world/helpers.ts';
@@ -165,3 +165,32 @@ test.each(['shuts down', 'becomes a canary', 'is cut off'])(
     expect(await cluster.settled(leader.outcome)).toBe('done');
   },
 );
+
+test('replicas that start together repeat each unfinished tick once with the program of the manual', async () => {
+  const done: number[] = [];
+  const errors: unknown[] = [];
+  const { leasehold } = cluster.process('earlier');
+  const job = leasehold.job('nightly-report', { cron: FREQUENT, atMost: '10m' });
+  void job.run(() => Promise.reject(new Error('the database is down')));
+  await cluster.advance('35m');
+  const { unfinishedTicks } = await cluster.settled(job.status());
+  await cluster.settled(leasehold.close());
+
+  const block = codeBlockWith('docs/guides/scheduled-work.md', 'unfinishedTicks');
+  for (const name of ['a', 'b', 'c']) {
+    const process = cluster.process(name);
+    void run(block.replace(NIGHTLY, FREQUENT).replace(/^ *timeZone.*$/m, ''), process, {
+      isLeaseholdError,
+      console: { error: (error: unknown) => errors.push(error) },
+      writeReportOf: async ({ day, signal }: { day: Date; signal: AbortSignal }) => {
+        await sleep(process, 100, signal);
+        done.push(day.getTime());
+      },
+    });
+    await cluster.advance('500ms');
+  }
+  await cluster.advance('2m');
+  expect(unfinishedTicks).toHaveLength(4);
+  expect(done).toEqual(unfinishedTicks.map(({ tick }) => Date.parse(tick)).toReversed());
+  expect(errors).toEqual([]);
+});

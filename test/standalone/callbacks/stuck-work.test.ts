@@ -284,7 +284,7 @@ it.each<[string, Run, number]>([
 
 it('reports the late error of an abandoned run', async () => {
   await using cluster = new TestCluster();
-  const first = cluster.process('first');
+  const first = cluster.process('first', { exitOnStuckWork: false });
   const running = first.leasehold.job('x', { every: '1h', atMost: '10s' }).tryRun(async () => {
     await pause(first.leasehold.clock, 30_000);
     throw new Error('late');

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
-import { must } from '../support/world/helpers.ts';
+import { TestCluster } from '../../../src/testing/index.ts';
+import { MINUTE, must, outcomeOf } from '../support/world/helpers.ts';
 import { JobReplicas } from '../support/world/job-replicas.ts';
 
 /** Two replicas of a job of each minute. The run of 0:17 ignores its signal until `unblock` is called. Returns at 0:18:10. */
@@ -104,5 +105,30 @@ describe('work that overruns atMost', () => {
     });
     await replicas.cluster.advance('10s');
     expect([writes, replicas.record().last?.outcome]).toEqual([1, 'timed-out']);
+  });
+});
+
+describe('work of tryRun() that overruns atMost', () => {
+  it('keeps its run, and no replica exits', async () => {
+    const replicas = new JobReplicas({ every: '1m', atMost: '30s', ttl: 15_000 });
+    const first = replicas.create({ work: (_, sleep) => sleep(4 * MINUTE) });
+    const other = replicas.create();
+    await replicas.advanceTo('01T00:17:01');
+    const outcome = outcomeOf(first.job.tryRun(first.work));
+    await replicas.advanceTo('01T00:20:01');
+    expect(await replicas.cluster.settled(other.job.tryRun(other.work))).toBeUndefined();
+    expect(await replicas.cluster.settled(outcome)).toBe('TIMEOUT');
+    expect(first.process.events.map(({ type }) => type)).not.toContain('exiting');
+    await replicas.cluster.settled(other.job.tryRun(other.work));
+    expect(replicas.ticks).toEqual(['01T00:17', '01T00:21']);
+  });
+
+  it('ends its process within 5 s if exitOnStuckWork is set', async () => {
+    await using cluster = new TestCluster();
+    const { leasehold, events } = cluster.process('cronjob', { exitOnStuckWork: true });
+    const job = leasehold.job('report', { every: '1h', atMost: '1m' });
+    void outcomeOf(job.tryRun(() => new Promise(() => undefined)));
+    await cluster.advance('65s');
+    expect(events).toContainEqual(expect.objectContaining({ type: 'exiting' }));
   });
 });

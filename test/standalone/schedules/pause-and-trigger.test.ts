@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { awaitRun, type RequestOutcome } from '../../../src/primitives/schedule/await-run.ts';
 import {
-  awaitRun,
   findJob,
   requestRun,
   setPaused,
-  type RequestOutcome,
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
 import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';

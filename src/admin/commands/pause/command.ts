@@ -5,7 +5,8 @@ import type { PauseFlags } from './run.ts';
 const MANUAL = `
 While a job is paused, its scheduled runs are skipped. No restart is needed. A
 run in progress continues, but is not retried if it fails. 'leasehold trigger'
-still runs the job. 'leasehold describe' shows who has paused it, and why.
+still runs the job, and so does an earlier trigger: the command says if one is
+pending. 'leasehold describe' shows who has paused the job, and why.
 
 Needs get and update on leases, and create on events to write an Event on the
 Lease.

@@ -3,9 +3,14 @@ import { unlessNotFound } from '../../../kube/status-error.ts';
 import { recordIn } from '../../../protocol/record.ts';
 import { checkReason } from '../../../protocol/metadata.ts';
 import { leaseName } from '../../../protocol/lease-name.ts';
-import { isPaused, type ScheduleRecord } from '../../../protocol/schedule.ts';
+import { pendingRequest } from '../../../protocol/pending-run.ts';
+import { isPaused, REQUEST_ANNOTATION } from '../../../protocol/schedule.ts';
 import { pauseView } from '../../../inspect/schedule-view.ts';
-import { findJob, setPaused } from '../../../primitives/schedule/pause-and-trigger.ts';
+import {
+  findJob,
+  setPaused,
+  type JobSnapshot,
+} from '../../../primitives/schedule/pause-and-trigger.ts';
 import { cmd } from '../../../cli-runtime/output/command-line.ts';
 import { pauseText } from '../../output/schedule-lines.ts';
 import type { RepairFlags } from '../../repair/options.ts';
@@ -23,13 +28,14 @@ export interface PauseFlags extends RepairFlags {
 export function runPause(name: string, flags: PauseFlags, isPause: boolean): Promise<number> {
   const { reason: given = '' } = flags;
   checkReason(given);
-  const onJob: JobAction = async (run, { record, now }) => {
+  const onJob: JobAction = async (run, job) => {
+    const { record, now } = job;
     run.about(isPause ? 'Pause' : 'Resumption', {
       job: name,
       ...(isPause ? { reason: given } : {}),
     });
-    if (isPaused(record) === isPause) return reportAlready(run, name, isPause, record);
-    await show(run, name, { record, now });
+    if (isPaused(record) === isPause) return reportAlready(run, name, isPause, job);
+    await show(run, name, job);
     run.paragraph(
       isPause
         ? 'Scheduled runs are skipped until you resume the job. A run in progress continues.'
@@ -41,21 +47,22 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     const pausedBy = isPause ? { by: await run.user(), reason: reason || undefined } : undefined;
     const change = await setPaused(run.casContext, record.lease.metadata.name, now(), pausedBy);
     if (change === 'missing') return reportDeleted(run, name);
-    if (change === 'already') {
-      const current = await findJob(run.casContext, record.lease.metadata.name);
-      return reportAlready(run, name, isPause, current?.record ?? record);
-    }
+    // A trigger may have come or gone during the prompt. A failed read must not hide that the change was made.
+    const current =
+      (await findJob(run.casContext, record.lease.metadata.name).catch(() => undefined)) ?? job;
+    if (change === 'already') return reportAlready(run, name, isPause, current);
     run.line(
       isPause
         ? `Job ${name} is paused. To resume it: ${cmd`leasehold resume ${name} -n ${run.namespace}`}`
         : `Job ${name} is resumed. To run it now: ${cmd`leasehold trigger ${name} -n ${run.namespace}`}`,
     );
+    const trigger = isPause ? reportTrigger(run, current) : {};
     const eventWritten = await run.note(record.lease, {
       type: 'Normal',
       reason: isPause ? 'Paused' : 'Resumed',
       message: `the job was ${isPause ? 'paused' : 'resumed'} by leasehold ${isPause ? 'pause' : 'resume'}${reason === '' ? '' : `: ${reason}`}`,
     });
-    await run.report({ result: isPause ? 'paused' : 'resumed', eventWritten });
+    await run.report({ result: isPause ? 'paused' : 'resumed', ...trigger, eventWritten });
     return 0;
   };
   return repair(flags, async (run) => {
@@ -75,11 +82,24 @@ async function reportAlready(
   run: RepairRun,
   name: string,
   isPause: boolean,
-  record: ScheduleRecord,
+  job: JobSnapshot,
 ): Promise<number> {
   const state = isPause ? 'paused already' : 'not paused';
-  const paused = isPause ? pauseText(pauseView(record)) : '';
+  const paused = isPause ? pauseText(pauseView(job.record)) : '';
   run.line(`Nothing was changed: job ${name} is ${state}${paused === '' ? '' : `, ${paused}`}.`);
-  await run.report({ result: 'already' });
+  await run.report({ result: 'already', ...(isPause && reportTrigger(run, job)) });
   return 0;
+}
+
+/** Warns of a trigger that starts a run despite the pause. Returns the field for the JSON report. */
+function reportTrigger(run: RepairRun, { record, now }: JobSnapshot): { triggerPending: boolean } {
+  const triggerPending = pendingRequest(record, now()) !== undefined;
+  if (triggerPending) {
+    const { name } = record.lease.metadata;
+    run.line('A trigger is pending, and starts a run despite the pause. To withdraw it:');
+    run.line(
+      `  ${cmd`kubectl annotate lease ${name} ${`${REQUEST_ANNOTATION}-`} -n ${run.namespace}`}`,
+    );
+  }
+  return { triggerPending };
 }

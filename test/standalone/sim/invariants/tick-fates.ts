@@ -65,10 +65,12 @@ export class FateChecker {
   }
 
   /**
-   * @param status - read while no run is in progress
+   * @param status - read while no run is in progress, and long after the last trigger
    * @throws Violation `tick-fate`
    */
   check(due: readonly number[], status: JobStatus): void {
+    if (stored(this.#lease, 'request'))
+      throw new Violation('tick-fate', 'a trigger has neither begun a run nor been reported');
     const listed = new Map(
       status.unfinishedTicks.map((one) => [Date.parse(one.tick), one.outcome]),
     );

@@ -81,10 +81,12 @@ export class JobReplicas {
     await this.cluster.advance(Date.parse(`2026-01-${time}Z`) - this.#clock.wall());
   }
 
-  /** The events of all replicas that report a lost run or a missed tick. */
+  /** The events of all replicas that report a lost run, a missed tick or an expired trigger. */
   losses(): LeaseholdEvent[] {
     const events = this.#processes.flatMap((process) => process.events);
-    return events.filter(({ type }) => type === 'run-failed' || type === 'tick-missed');
+    return events.filter(({ type }) =>
+      ['run-failed', 'tick-missed', 'trigger-expired'].includes(type),
+    );
   }
 
   record(): ScheduleRecord {
