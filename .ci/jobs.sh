@@ -14,7 +14,7 @@ job() {
   steps_of[$2]=${*:3}
 }
 
-job weekly standalone demo sim explore test test-long check compare sim-light sweep-light
+job weekly standalone demo sim explore test test-long check sim-light sweep-light
 job weekly cluster build-cluster build-node build-image cluster clients package-check e2e
 job weekly cluster-long expiry repeats guard-reinstall neighbours replicas
 job weekly interop other-clients released-clients rules hosts newest-nestjs redlock-packages
