@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Locks, held by `leasehold sidecar`. Copy this file. Needs bash 4.3 or later, and curl.
+# The sidecar must be of version 0.13.0 or later.
 #   source leasehold.sh
 #   leasehold_run --wait 30s invoices ./send-invoices.sh
 
@@ -18,8 +19,8 @@
 # command get SIGTERM after one second, and SIGKILL after two. A child escapes if it calls setsid, or
 # if it both leaves the process group and clears its environment.
 #
-# If the command dies of SIGTERM, SIGKILL, SIGSEGV or the like, or a child needs SIGKILL, the sidecar
-# keeps the lock for its crash delay.
+# If the command dies of SIGTERM, SIGKILL, SIGSEGV or the like, gets a signal through the script, or
+# has a child that needs SIGKILL, the sidecar keeps the lock for its crash delay.
 #
 # SIGHUP, SIGINT and SIGTERM to the calling script go to the command. After the release, the script
 # receives the signal too: its own trap runs, or it ends.
@@ -110,10 +111,6 @@ _leasehold_supervise() {
     exit 64
   fi
   lh_wait=$lh_duration
-  # The earliest time at which atMost can pass the lock on. An unusual form counts as 0.
-  _leasehold_now
-  lh_limit=${lh_at_most:+$lh_now}
-  if _leasehold_duration "$lh_at_most"; then lh_limit=$((lh_now + lh_duration)); fi
   lh_lock=${LEASEHOLD_URL:-http://127.0.0.1:7117}
   lh_lock=${lh_lock%/}/locks/$(_leasehold_encode "$1")
   lh_id=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
@@ -163,6 +160,7 @@ _leasehold_supervise() {
     TERM) lh_end=interrupted ;;
     *) if ((code)); then lh_end=failed; fi ;;
   esac
+  if [[ -n $lh_last_signal ]]; then lh_end=interrupted; fi
   if [[ -n $lh_killed ]]; then lh_outcome='?outcome=crashed' lh_end=crashed; fi
   {
     kill -0 "$renewal" || was_renewing=0
@@ -303,9 +301,8 @@ _leasehold_renew() {
       trap 'exit 79' USR1 # The command may end before the rest of this.
       left=$((lh_now + (left < lh_margin ? left : lh_margin)))
       # While the API server is down, responses promise less and less, and so lh_margin shrinks to nothing.
-      # The grace period then comes out of the sidecar's margin, which atMost does not have.
+      # The grace period then comes out of the sidecar's margin.
       end=$(((lh_now < lh_until ? lh_now : lh_until) + lh_grace))
-      if [[ -n $lh_limit ]] && ((end > lh_limit)); then end=$lh_limit; fi
       if ((end > left)); then left=$end; fi
       if ((left > lh_now)); then
         _leasehold_kill TERM "$1"
@@ -374,6 +371,8 @@ _leasehold_ask() {
     grace=$(((lh_until - lh_now) / 8))
     lh_grace=$((grace > lh_grace ? grace : lh_grace))
     lh_grace=$((lh_grace < ttl * 10 ? lh_grace : ttl * 10))
+    # After atMost, that margin is 5 s, whatever the TTL.
+    if [[ -n $lh_at_most ]] && ((lh_grace > 250)); then lh_grace=250; fi
   fi
 }
 

@@ -150,17 +150,17 @@ describe.concurrent('when the validity of the lock runs out, the bash client', (
    * Runs the renewal loop on a virtual clock. The sidecar's responses promise the time until `endsAt`, as they do at
    * `atMost` and while the API server is down. Returns when the command gets each signal, in seconds.
    */
-  async function signalsOf(endsAt: number, options: string): Promise<number[]> {
+  async function signalsOf(endsAt: number, options: string, ttl = 15): Promise<number[]> {
     const { output } = await bash(`exec 8>&1; clock=0
       _leasehold_now() { lh_now=$clock; }
       _leasehold_kill() { echo "$1 $clock" >&8; [[ $1 == TERM ]] || kill -KILL "$2"; }
       sleep() { clock=$((clock + 10#\${1/./})); }
-      curl() { printf 'HTTP/1.1 200 OK\\nleasehold-ttl: 15\\nleasehold-held-for: %s\\n' "$(_leasehold_seconds $((${String(endsAt * 100)} - clock)))"; }
+      curl() { printf 'HTTP/1.1 200 OK\\nleasehold-ttl: ${String(ttl)}\\nleasehold-held-for: %s\\n' "$(_leasehold_seconds $((${String(endsAt * 100)} - clock)))"; }
       leasehold_run ${options} virtual /bin/sleep 600`).finished;
     return [...output.matchAll(/^(?:TERM|KILL) (\d+)$/gm)].map(([, time]) => Number(time) / 100);
   }
 
-  it.for(['--wait 1s', '--atMost 1h', '--atMost 1h30m'])(
+  it.for(['--wait 1s', '--atMost 1h', '--atMost 12s'])(
     'leaves the command a tenth of the TTL to clean up, with %s',
     async (options) => {
       const [term = 0, kill = 0] = await signalsOf(12, options);
@@ -169,12 +169,9 @@ describe.concurrent('when the validity of the lock runs out, the bash client', (
     },
   );
 
-  it.for(['12s', '12000', '0.2m', '0m11s1000ms'])(
-    'lets the command use all of --atMost %s, and no more',
-    async (atMost) => {
-      const times = await signalsOf(12, `--atMost ${atMost}`);
-      expect(times.at(0)).toBeGreaterThan(11.9);
-      expect(times.at(-1)).toBeLessThanOrEqual(12);
-    },
-  );
+  it('kills the command within half of the 5 s after --atMost, also with a long TTL', async () => {
+    const [term = 0, kill = 0] = await signalsOf(90, '--atMost 90s --hold 10m', 120);
+    expect(term).toBeCloseTo(90, 0);
+    expect(kill - term).toBeCloseTo(2.5, 1);
+  });
 });

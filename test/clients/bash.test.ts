@@ -93,6 +93,18 @@ describe.concurrent('leasehold_run in bash', () => {
     expect(/^> Leasehold-Outcome: ?(\w*)/m.exec(output)?.[1] ?? 'none').toBe(outcome);
   });
 
+  it('lets the command clean up after --atMost, while it still has the lock', async () => {
+    const name = randomUUID();
+    const script = `source '${CLIENT}'; leasehold_run --atMost 8s "$@"`;
+    const state = `curl -q --silent --noproxy '*' "$LEASEHOLD_URL/locks/${name}"`;
+    const work = `clean_up() { ${state}; exit; }; trap clean_up TERM; sleep 600 & wait`;
+    const words = ['-c', script, 'bash', name, 'sh', '-c', work];
+    const { code, output } = await Program.spawn('bash', words, { LEASEHOLD_URL: sidecar.url })
+      .finished;
+    expect(code).toBe(79);
+    expect(JSON.parse(output)).toMatchObject({ held: true });
+  });
+
   it('accepts a --wait of several units, unless they are out of order', async () => {
     const lock = cluster.node.lock('several-units');
     const held = await lock.acquire();
