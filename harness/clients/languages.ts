@@ -41,7 +41,7 @@ export async function buildDriver(
  */
 export async function runScript(
   language: Language,
-  script: 'build.sh' | 'check.sh',
+  script: 'build.sh' | 'check.sh' | 'example.sh',
   args: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
   root = join(import.meta.dirname, '../..'),

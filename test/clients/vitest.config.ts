@@ -7,6 +7,8 @@ export default defineConfig({
   root: join(import.meta.dirname, '../..'),
   test: {
     include: ['test/clients/*.test.ts'],
+    // Only the full tier builds the examples for the frameworks.
+    exclude: process.env.FRAMEWORKS === 'all' ? [] : ['test/clients/frameworks.test.ts'],
     reporters: REPORTERS,
     globalSetup: ['test/clients/setup.ts'],
     setupFiles: ['test/support/ending.ts'],

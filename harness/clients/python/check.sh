@@ -9,5 +9,8 @@ export PATH=$tools/bin:$PATH PYTHONDONTWRITEBYTECODE=1
 cd "$here/../../../clients/python"
 ruff check --no-cache --config pyproject.toml . "$here"
 ruff format --no-cache --config pyproject.toml --check . "$here"
+example=../../examples/fastapi
+ruff check --no-cache --config pyproject.toml --config 'lint.isort.known-third-party = ["leasehold"]' "$example"
+ruff format --no-cache --config pyproject.toml --check "$example"
 mypy --cache-dir "$tools/mypy-cache"
 pytest --quiet -p no:cacheprovider "$@"

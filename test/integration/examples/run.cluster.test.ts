@@ -10,9 +10,11 @@ import { runExample, started } from './playing.ts';
 test('npm run example lists the available examples if the name is invalid', async () => {
   const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../../examples') });
   // The controller needs a custom resource, which the embedded API server cannot store.
+  // The examples for frameworks of other languages start by their own tools.
+  const withoutPlay = ['controller', 'errgroup', 'fastapi', 'spring-boot'];
   const names = pages
     .map((page) => dirname(page))
-    .filter((name) => name !== 'controller')
+    .filter((name) => !withoutPlay.includes(name))
     .toSorted();
   expect(names).toContain('coupons');
   for (const name of ['nothing', '../coupons', '']) {
