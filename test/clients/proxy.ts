@@ -17,6 +17,8 @@ export interface ProxiedRequest {
   readonly method: string;
   readonly url: URL;
   readonly connection: Socket;
+  /** How the work has ended, according to a release. */
+  readonly outcome: string;
   /** The HTTP status of the sidecar's response. Undefined until the sidecar has responded. */
   status?: number | undefined;
 }
@@ -118,6 +120,7 @@ export class FaultProxy implements Disposable {
       method,
       url: new URL(this.target + pathname + search),
       connection: incoming.socket,
+      outcome: String(headers['leasehold-outcome'] ?? 'done'),
     };
     this.requests.push(record);
     const fault = this.faultFor(record);

@@ -5,7 +5,26 @@ import type { EntryPoint, Kind } from '../standalone/contract/rules.ts';
 
 /** What the program does under its hold: see README.md. */
 export type Work =
-  'abort' | 'linger' | 'ignore' | 'overrun' | 'return' | 'fail' | 'nest' | 'time-out' | 'unitless';
+  | 'abort'
+  | 'linger'
+  | 'ignore'
+  | 'overrun'
+  | 'return'
+  | 'fail'
+  | 'nest'
+  | 'time-out'
+  | 'unitless'
+  | 'drain'
+  | 'release'
+  | 'cancel'
+  | 'inner'
+  | 'save'
+  | 'lose-inner'
+  | 'clean-up'
+  | 'quit'
+  | 'batch'
+  | 'ignore-once'
+  | 'fail-late';
 
 export interface Task {
   readonly kind: Kind;
@@ -36,6 +55,8 @@ function command(prefix: (task: Task) => readonly string[]): Launcher {
       case 'ignore':
       case 'overrun':
         return [...line, 'sh', '-c', `trap '' TERM; ${started}; exec sleep 3600`];
+      case 'drain':
+        return [...line, 'sh', '-c', `trap 'exit 0' TERM; ${started}; while :; do sleep 1; done`];
       case 'linger': {
         const trap = `trap 'echo told; read -r _; exit' TERM`;
         return [...line, 'sh', '-c', `${trap}; ${started}; while :; do sleep 1; done`];

@@ -5,10 +5,11 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { unique } from '../../harness/clients/driver.ts';
 import { LANGUAGES, selectedLanguages } from '../../harness/clients/languages.ts';
-import { eventually, isAlive, type Program } from '../../harness/process/program.ts';
+import { eventually, isAlive, Program } from '../../harness/process/program.ts';
 import { CELLS, type Cell, type RuleName } from '../standalone/contract/rules.ts';
 import { onlyIf } from '../support/conditions.ts';
 import { Cluster, type Sidecar } from './cluster.ts';
+import { FaultProxy } from './proxy.ts';
 import { startProgram, usesSidecar, type Work } from './rule-programs.ts';
 
 const CRASH_DELAY_MS = 3_000;
@@ -33,6 +34,10 @@ function inTurn<T>(start: () => Promise<T>): Promise<T> {
   const started = starts.then(start);
   starts = started.catch(() => undefined);
   return started;
+}
+
+function requestResignation(name: string): Promise<unknown> {
+  return Program.start(['resign', name, '--yes'], { KUBECONFIG: cluster.kubeconfig }).finished;
 }
 
 /** The programs of one cell, and a rival in this process. */
@@ -66,6 +71,49 @@ class Scenario implements AsyncDisposable {
     return () => route.proxy.cut();
   }
 
+  /** The lock that a leader takes. */
+  get inner(): string {
+    return `${this.name}-inner`;
+  }
+
+  /**
+   * Lets later programs pass a proxy, and returns a function that lists the outcomes of their releases. An outcome shows
+   * that a hold passes on at once, which a clock cannot on a busy machine.
+   */
+  async recordOutcomes(name = this.name): Promise<() => string[]> {
+    const proxy = this.#cleanUp.use(await FaultProxy.start(sidecar.url));
+    this.#env.LEASEHOLD_URL = proxy.url;
+    return () =>
+      proxy.requests
+        .filter(({ method, url }) => method === 'DELETE' && url.pathname.split('/')[2] === name)
+        .map(({ outcome }) => outcome);
+  }
+
+  async expectOutcomeAtShutdown(work: Work, outcome: string): Promise<void> {
+    const outcomes = await this.recordOutcomes();
+    const { program } = await this.start(work);
+    await program.end('SIGTERM');
+    expect(outcomes()).toEqual([outcome]);
+  }
+
+  async expectLastSave(stop: (program: Program) => unknown): Promise<void> {
+    const outcomes = await this.recordOutcomes(this.inner);
+    const { program } = await this.start('save');
+    await stop(program);
+    await program.printed(/(^saved\n){5}/m);
+    await eventually('five releases', () => outcomes().length >= 5);
+    expect(new Set(outcomes())).toEqual(new Set(['done']));
+  }
+
+  /** Cuts the work off from the API server, and resolves when the rival holds. */
+  async startAndLose(work: Work): Promise<{ program: Program; pid: number }> {
+    const cut = await this.isolate();
+    const started = await this.start(work);
+    cut();
+    await this.takeOver();
+    return started;
+  }
+
   spawn(work: Work): Program {
     const { entryPoint, kind } = this.#cell;
     const program = startProgram(entryPoint, { kind, name: this.name, work }, this.#env);
@@ -83,14 +131,14 @@ class Scenario implements AsyncDisposable {
   }
 
   /** Resolves when the rival holds. */
-  async takeOver(): Promise<void> {
-    this.#cleanUp.use(await this.rival.acquire());
+  async takeOver(rival = this.rival): Promise<void> {
+    this.#cleanUp.use(await rival.acquire());
   }
 
-  async expectDelay(ms: number, cause: () => unknown): Promise<void> {
+  async expectDelay(ms: number, cause: () => unknown, rival = this.rival): Promise<void> {
     const causedAt = performance.now();
     await cause();
-    await this.takeOver();
+    await this.takeOver(rival);
     expect(performance.now() - causedAt).toBeGreaterThan(ms - TOLERANCE_MS);
   }
 
@@ -113,10 +161,7 @@ class Scenario implements AsyncDisposable {
 
 const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<void>> = {
   async 'work is told of a loss before its hold passes on, and the loss is reported'(scenario) {
-    const cut = await scenario.isolate();
-    const { program, pid } = await scenario.start('abort');
-    cut();
-    await scenario.takeOver();
+    const { program, pid } = await scenario.startAndLose('abort');
     expect(program.output.includes('told') || !isAlive(pid)).toBe(true);
     await eventually('the report', () =>
       /\blost\b|LockLost/i.test(program.errors + program.output),
@@ -149,10 +194,7 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
   },
 
   async 'a leader that ignores a loss ends before the next leader starts'(scenario) {
-    const cut = await scenario.isolate();
-    const { pid } = await scenario.start('ignore');
-    cut();
-    await scenario.takeOver();
+    const { pid } = await scenario.startAndLose('ignore');
     expect(isAlive(pid)).toBe(false);
   },
 
@@ -222,6 +264,84 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
     const fences = (): string[] => programs.flatMap(({ output }) => output.match(/ \d+\n/g) ?? []);
     await eventually('all calls', () => fences().length === (isCommand ? 4 : 30));
     expect(fences()).toEqual([...new Set(fences())]);
+  },
+
+  async 'the crash delay follows work that returns after a shutdown has cancelled it'(scenario) {
+    const { program } = await scenario.start('drain');
+    await scenario.expectDelay(CRASH_DELAY_MS, () => program.child.kill('SIGTERM'));
+  },
+
+  async "the crash delay follows a leader's lock whose work a shutdown has cancelled"(scenario) {
+    const { program } = await scenario.start('inner');
+    const inner = cluster.node.lock(scenario.inner);
+    await scenario.expectDelay(CRASH_DELAY_MS, () => program.child.kill('SIGTERM'), inner);
+  },
+
+  'blocking work that returns at a shutdown passes its hold on at once': (scenario) =>
+    scenario.expectOutcomeAtShutdown('drain', 'done'),
+
+  'a leader that drains and releases its term passes it on at once': (scenario) =>
+    scenario.expectOutcomeAtShutdown('release', 'done'),
+
+  'a cancelled request passes its lock on at once': (scenario) =>
+    scenario.expectOutcomeAtShutdown('cancel', 'failed'),
+
+  'a job that returns at a shutdown is done': (scenario) =>
+    scenario.expectOutcomeAtShutdown('drain', 'done'),
+
+  async "a leader's shutdown does not tell its inner holds to stop"(scenario) {
+    const { program } = await scenario.start('inner');
+    expect((await program.end('SIGTERM')).output).toContain('inner goes on');
+  },
+
+  "a leader's last save after a shutdown finishes without a delay": (scenario) =>
+    scenario.expectLastSave((program) => program.child.kill('SIGTERM')),
+
+  "a leader's last save after a request to resign finishes without a delay": (scenario) =>
+    scenario.expectLastSave(() => requestResignation(scenario.name)),
+
+  async 'a lost lock does not end a candidacy, also among other errors'(scenario) {
+    const { program } = await scenario.start('lose-inner');
+    await program.printed(/^started[^]*^started/m);
+  },
+
+  async "an error of a leader's clean-up ends its candidacy"(scenario) {
+    const { program } = await scenario.start('fail-late');
+    await requestResignation(scenario.name);
+    expect(await program.finished).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining('the consumer has not stopped') as string,
+    });
+  },
+
+  async 'a leader that waits for its stop can clean up after a loss'(scenario) {
+    const { program } = await scenario.startAndLose('clean-up');
+    program.write('\n');
+    await program.printed(/^finished/m);
+  },
+
+  async 'the crash delay follows a leader that returns by itself from a checked term'(scenario) {
+    const outcomes = await scenario.recordOutcomes();
+    await scenario.start('quit');
+    await scenario.takeOver();
+    expect(outcomes()[0]).toBe('interrupted');
+  },
+
+  async 'a callback that returns after its own check resigns at once'(scenario) {
+    const outcomes = await scenario.recordOutcomes();
+    await scenario.start('batch');
+    await eventually('three terms', () => outcomes().length >= 3);
+    expect(new Set(outcomes())).toEqual(new Set(['done']));
+  },
+
+  async 'work of a single term that ignores a loss ends before the next leader starts'(scenario) {
+    const { pid } = await scenario.startAndLose('ignore-once');
+    expect(isAlive(pid)).toBe(false);
+  },
+
+  async 'work under a lock can finish after a loss'(scenario) {
+    const { pid } = await scenario.startAndLose('ignore');
+    expect(isAlive(pid)).toBe(true);
   },
 };
 

@@ -11,6 +11,8 @@ from contextlib import suppress
 import leasehold
 
 FOREVER = 3600
+# The kinds of work that return after a stop, instead of raising.
+RETURNING = ("drain", "release", "inner", "save")
 
 
 def say(line: str) -> None:
@@ -25,6 +27,8 @@ class Program:
         self.lock = client.lock(name, wait=wait, at_most=at_most)
         if kind == "permit":
             self.lock = client.semaphore(name, 1)
+        self.inner = client.lock(f"{name}-inner", at_most=1 if work == "lose-inner" else None)
+        self.terms = 0
         self.election = client.election(name)
         self.job = client.job(name, every=1, at_most=at_most or FOREVER)
 
@@ -33,16 +37,74 @@ class Program:
         say(f"started {os.getpid()} {held.fence}")
         if self.work == "fail":
             raise TimeoutError("the password is hunter2")
-        if self.work in ("ignore", "overrun"):
+        if self.work in ("ignore", "ignore-once", "overrun"):
             time.sleep(FOREVER)
-        return self.work != "return"
+        if self.work == "quit":
+            held.check()
+        self.terms += 1
+        if self.work == "lose-inner" and self.terms == 1:
+            self.lose_inner()
+        return self.work not in ("return", "quit")
+
+    def lose_inner(self) -> None:
+        try:
+            with self.inner as held:
+                held.lost.wait()
+        except leasehold.LockLost as loss:
+            raise ExceptionGroup("the steps", [loss]) from None
 
     def stop(self) -> None:
         say("told")
-        if self.work == "linger":
+        if self.work in ("linger", "clean-up"):
             sys.stdin.readline()
+            say("finished")
+        if self.work == "fail-late":
+            raise TimeoutError("the consumer has not stopped")
+
+    def tolerate_stop(self) -> suppress:
+        stops = (SystemExit, asyncio.CancelledError) if self.work in RETURNING else ()
+        return suppress(*stops)
+
+    def lead(self, term: leasehold.Held) -> None:
+        if self.work == "inner":
+            with self.inner as held:
+                self.body(term)
+                say("inner stops" if held.should_stop else "inner goes on")
+        elif self.work == "clean-up":
+            # A consumer that blocks is stopped from a second thread.
+            consumer = threading.Thread(target=self.body, args=[term])
+            consumer.start()
+            consumer.join()
+        else:
+            self.body(term)
+        for _ in range(5 if self.work == "save" else 0):
+            with self.inner as held:
+                say("not saved" if held.should_stop else "saved")
+        if self.work == "release":
+            term.release()
+
+    async def lead_async(self, term: leasehold.Held) -> None:
+        if self.work == "inner":
+            async with self.inner as held:
+                await self.body_async(term)
+                say("inner stops" if held.should_stop else "inner goes on")
+        else:
+            await self.body_async(term)
+        for _ in range(5 if self.work == "save" else 0):
+            async with self.inner as held:
+                say("not saved" if held.should_stop else "saved")
+        if self.work == "release":
+            await term.release_async()
 
     def body(self, held: leasehold.Held) -> None:
+        with self.tolerate_stop():
+            self.block(held)
+
+    async def body_async(self, held: leasehold.Held) -> None:
+        with self.tolerate_stop():
+            await self.block_async(held)
+
+    def block(self, held: leasehold.Held) -> None:
         if not self.start(held):
             return
         if self.work == "nest":
@@ -53,7 +115,7 @@ class Program:
             self.stop()
         held.check()
 
-    async def body_async(self, held: leasehold.Held) -> None:
+    async def block_async(self, held: leasehold.Held) -> None:
         if not self.start(held):
             return
         if self.work == "nest":
@@ -64,9 +126,13 @@ class Program:
             self.stop()
 
     def run(self) -> None:
-        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-        if self.kind == "term":
-            self.election.run(self.body)
+        exits = self.kind != "term" or self.work not in RETURNING
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0) if exits else self.election.stop())
+        if self.work == "ignore-once":
+            with self.election as term:
+                self.body(term)
+        elif self.kind == "term":
+            self.election.run(self.lead)
         elif self.kind == "run":
             self.job.try_run(self.body)
         elif self.kind == "lock":
@@ -77,10 +143,15 @@ class Program:
                 threading.Thread(target=self.use_permits).start()
 
     async def run_async(self) -> None:
-        stop = self.election.stop if self.kind == "term" else asyncio.current_task().cancel
+        stop = self.election.stop if self.kind == "term" else sys.exit
+        if self.work == "cancel":
+            stop = asyncio.current_task().cancel
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
-        if self.kind == "term":
-            await self.election.run_async(self.body_async)
+        if self.work == "ignore-once":
+            async with self.election as term:
+                await self.body_async(term)
+        elif self.kind == "term":
+            await self.election.run_async(self.lead_async)
         elif self.kind == "run":
             await self.job.try_run_async(self.body_async)
         elif self.kind == "lock":

@@ -46,7 +46,9 @@ interface Test {
 
 interface Rule {
   readonly kinds: readonly Kind[];
-  /** Whether the scenario waits for a TTL, so that only the full tier runs it. */
+  /** The entry points that the rule is about. By default all. */
+  readonly among?: readonly EntryPoint[];
+  /** Whether the scenario waits for a TTL or a renewal, so that only the full tier runs it. */
   readonly isSlow?: boolean;
   /** The entry points that pass the rule's scenario. */
   readonly passes: readonly EntryPoint[];
@@ -69,7 +71,6 @@ const COMMANDS = ['exec', 'elect', 'bash'] as const;
 const NODE = ['run', 'acquire', 'NestJS', 'redlock'] as const;
 
 const ACQUIRE_SEES_NO_WORK = limit('docs/guides/stopping-work.md#limits');
-const OWN_CANCELLATION = limit('docs/guides/clients.md#when-the-hold-passes-on');
 const LEADER_ENDPOINT = limit('docs/guides/sidecar.md#elections');
 const OWN_CLIENT = limit('docs/guides/sidecar.md#how-long-the-lock-is-yours');
 const SHEDLOCK = limit('clients/java/README.md#spring-boot-and-shedlock');
@@ -82,6 +83,16 @@ const PYTHON_DURATIONS = test(
   'clients/python/tests/test_mistakes.py',
   'test_milliseconds_in_place_of_seconds_cause_one_warning',
 );
+
+/** A rule about the clients of the sidecar, which all of `passes` follow. */
+const ofClients = (kinds: Rule['kinds'], passes: Rule['passes'] = CLIENTS): Rule => ({
+  kinds,
+  among: passes,
+  passes,
+  others: {},
+});
+/** Nothing cancels blocking Python. */
+const CANCELLABLE = ['python asyncio', 'go', 'java'] as const;
 
 const RULES = {
   'work is told of a loss before its hold passes on, and the loss is reported': {
@@ -114,8 +125,6 @@ const RULES = {
     passes: ['run', 'lock server', 'NestJS', 'redlock', ...COMMANDS, ...CLIENTS],
     others: {
       acquire: ACQUIRE_SEES_NO_WORK,
-      'python asyncio: lock': OWN_CANCELLATION,
-      'go: lock': OWN_CANCELLATION,
       'HTTP: lock': sidecarTest('outcomes', 'the outcome %s passes the lock on after %i s'),
       'HTTP: term': sidecarTest('outcomes', 'the outcome %s passes a term on after %i s'),
       '/leader': sidecarTest('leader-server', 'on shutdown or transfer, keeps the Lease until'),
@@ -156,7 +165,7 @@ const RULES = {
       acquire: limit('docs/guides/locks.md#limit-the-hold'),
       redlock: limit('docs/guides/migrate.md#guarantees'),
       exec: limit('docs/guides/exec.md#run-a-command-under-a-lock'),
-      bash: limit('docs/guides/clients.md#bash'),
+      bash: test('test/clients/bash.test.ts', 'lets the command clean up after --atMost'),
       HTTP: sidecarTest('outcomes', 'a lock stays taken for 5 s after atMost'),
       ShedLock: shedLockTest('aTaskKeepsItsLockAfterLockAtMostForAndItsOverrunIsLogged'),
     },
@@ -232,6 +241,49 @@ const RULES = {
       HTTP: sidecarTest('outcomes', 'callers of one permit share tokens'),
     },
   },
+  'the crash delay follows work that returns after a shutdown has cancelled it': ofClients(
+    ['lock', 'term'],
+    [...CANCELLABLE, 'bash'],
+  ),
+  "the crash delay follows a leader's lock whose work a shutdown has cancelled": ofClients(
+    ['term'],
+    CANCELLABLE,
+  ),
+  'blocking work that returns at a shutdown passes its hold on at once': ofClients(
+    ['lock', 'term'],
+    ['python'],
+  ),
+  'a leader that drains and releases its term passes it on at once': ofClients(['term']),
+  'a cancelled request passes its lock on at once': ofClients(['lock'], ['python asyncio', 'go']),
+  'a job that returns at a shutdown is done': ofClients(['run']),
+  // In Go, the caller chooses the context of an inner lock.
+  "a leader's shutdown does not tell its inner holds to stop": ofClients(
+    ['term'],
+    ['python', 'python asyncio', 'java'],
+  ),
+  "a leader's last save after a shutdown finishes without a delay": ofClients(['term']),
+  "a leader's last save after a request to resign finishes without a delay": {
+    ...ofClients(['term']),
+    isSlow: true,
+  },
+  'a lost lock does not end a candidacy, also among other errors': ofClients(['term']),
+  "an error of a leader's clean-up ends its candidacy": {
+    ...ofClients(['term'], ['python', 'python asyncio']),
+    isSlow: true,
+  },
+  'a leader that waits for its stop can clean up after a loss': {
+    ...ofClients(['term']),
+    isSlow: true,
+  },
+  'the crash delay follows a leader that returns by itself from a checked term': ofClients([
+    'term',
+  ]),
+  'a callback that returns after its own check resigns at once': ofClients(['term'], ['java']),
+  'work of a single term that ignores a loss ends before the next leader starts': {
+    ...ofClients(['term']),
+    isSlow: true,
+  },
+  'work under a lock can finish after a loss': { ...ofClients(['lock']), isSlow: true },
 } as const satisfies Record<string, Rule>;
 
 export type RuleName = keyof typeof RULES;
@@ -247,8 +299,8 @@ export interface Cell {
 
 /** One cell for each rule and entry point, and each kind that both have. */
 export const CELLS: readonly Cell[] = (Object.keys(RULES) as RuleName[]).flatMap((rule) => {
-  const { kinds, passes, others, isSlow = false }: Rule = RULES[rule];
-  return (Object.keys(ENTRY_POINTS) as EntryPoint[]).flatMap((entryPoint) =>
+  const { kinds, among, passes, others, isSlow = false }: Rule = RULES[rule];
+  return (among ?? (Object.keys(ENTRY_POINTS) as EntryPoint[])).flatMap((entryPoint) =>
     ENTRY_POINTS[entryPoint]
       .filter((kind) => kinds.includes(kind))
       .map((kind): Cell => {
