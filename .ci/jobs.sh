@@ -17,7 +17,7 @@ job() {
 job weekly standalone demo sim explore test test-long check sim-light sweep-light
 job weekly cluster build-cluster build-node build-image cluster clients package-check e2e
 job weekly cluster-long expiry repeats guard-reinstall neighbours replicas
-job weekly interop other-clients released-clients rules hosts newest-nestjs redlock-packages
+job weekly interop other-clients released-clients rules frameworks hosts newest-nestjs redlock-packages
 job nightly chaos chaos chaos-replicated restore
 job weekly soak soak
 job nightly sim-full sim-full
