@@ -11,7 +11,7 @@
  */
 import { createServer } from 'node:http';
 import { hostname } from 'node:os';
-import { connect } from 'leasehold';
+import { connect, untilAborted } from 'leasehold';
 
 const INTERVAL_MS = 10;
 /** The number of concurrent callers in a Pod, and how long each one sleeps between two locks. */
@@ -26,13 +26,6 @@ function log(event: string, more: object = {}): void {
   process.stdout.write(
     `${JSON.stringify(line, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value))}\n`,
   );
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }
 
 const leasehold = await connect({
@@ -51,7 +44,7 @@ async function lead(election = 'leader'): Promise<void> {
   // If the operator labels leaders, a rolling update replaces the leader's Pod last.
   await leasehold.election(election, { leaderLabel: true }).run(async ({ signal, fence }) => {
     log('leads', { fence });
-    await aborted(signal);
+    await untilAborted(signal);
     log('led', { fence });
   });
 }
@@ -119,7 +112,7 @@ async function hold(): Promise<void> {
     () => log('still', { at: Date.now(), fence, valid: held.valid }),
     1_000,
   );
-  await aborted(held.signal);
+  await untilAborted(held.signal);
   clearInterval(logTimer);
   log('held', { fence, valid: held.valid });
   await held.release();

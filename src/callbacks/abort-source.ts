@@ -1,4 +1,5 @@
 import { abortListeners } from '../util/abort-listeners.ts';
+import { isLeaseholdError, type LeaseholdError } from '../util/errors.ts';
 
 /** A lock, term, job run or shard. Reading `valid` checks the clock, and aborts the work if the time has run out. */
 export interface Protection {
@@ -17,6 +18,12 @@ const reasons = new WeakSet<object>();
 /** Whether leasehold has aborted some callback with this error. Nested work may reject with that of an enclosing one. */
 export function isAbortReason(error: object): boolean {
   return reasons.has(error);
+}
+
+/** Returns the reason of a signal, if it is one by which leasehold has stopped a callback. */
+export function stopReasonOf(signal: AbortSignal | undefined): LeaseholdError | undefined {
+  const reason: unknown = signal?.reason;
+  return isLeaseholdError(reason) && reasons.has(reason) ? reason : undefined;
 }
 
 /**

@@ -6,6 +6,8 @@ import { WorkScope } from './work-scope.ts';
 /** How long one clean-up may delay a callback that has to stop, but still has its hold. After a loss, it gets no time. */
 const STEP_DOWN_MS = 250;
 
+const PENDING = Symbol('pending');
+
 /**
  * Waits for a clean-up of leasehold itself, such as a release, which can take as long as an outage. That wait must not
  * make an enclosing callback look stuck. So if such a callback has to stop, the clean-up is deferred, and the result is
@@ -24,6 +26,18 @@ export function awaitCleanUp<T>(
     const defer = (): void => void deferCleanUp(cleanUp, scopes).then(() => resolve(undefined));
     void cleanUp.then(resolve, reject).finally(onEnclosingStop(clock, defer, scopes));
   });
+}
+
+/** Waits for a clean-up, but for at most `limitMs`. The clean-up then continues. */
+export async function waitAtMost(
+  clock: Clock,
+  cleanUp: Promise<void>,
+  limitMs: number,
+): Promise<void> {
+  // A handover inside the process is already over, and a timer would add a fifth to its cost.
+  if ((await Promise.race([cleanUp, PENDING])) !== PENDING) return;
+  const limit: PromiseWithResolvers<void> = Promise.withResolvers();
+  await Promise.race([cleanUp, limit.promise]).finally(clock.schedule(limitMs, limit.resolve));
 }
 
 /** Leaves the wait for a clean-up to the outermost call. Waits only outside of callbacks. Never rejects. */

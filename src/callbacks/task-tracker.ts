@@ -22,10 +22,12 @@ interface Work {
 
 type Callback = Pick<AbortController, 'signal'>;
 
-/** A call that waits for a lock or a permit. */
+/** A call of a lock or a semaphore, for which an enclosing callback may be waiting. */
 export interface Wait {
   /** A description for messages, such as `lock invoices`. */
   readonly what: string;
+  /** The callback of the call. Undefined while the call waits for its lock. */
+  readonly callback: { readonly isAborted: boolean } | undefined;
 }
 
 interface PendingClose {
@@ -200,10 +202,10 @@ export function trackWaits(): ReadonlySet<Wait> | undefined {
 }
 
 /** Records a wait in the enclosing callbacks that track theirs. Call the returned function when the wait ends. */
-export function registerWait(what: string): (() => void) | undefined {
+export function registerWait(what: string, callback?: Wait['callback']): (() => void) | undefined {
   const works = currentWork.getStore();
   if (!works?.some(({ waits }) => waits)) return undefined;
-  const wait = { what };
+  const wait = { what, callback };
   for (const { waits } of works) waits?.add(wait);
   return () => {
     for (const { waits } of works) waits?.delete(wait);

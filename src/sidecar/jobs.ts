@@ -1,5 +1,6 @@
 import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, textOf } from '../util/errors.ts';
+import { declareDrain } from '../callbacks/signal-watch.ts';
 import type { Leasehold, JobOptions, ScheduledJob, Status } from '../index.ts';
 import { abortWhenFailing } from '../primitives/lock/pending-tries.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
@@ -93,6 +94,8 @@ export class Jobs {
           throw new TypeError('internal error: tryRun() did not pass a LiveRun to its callback');
         // The run has started. From now on, neither the start timeout nor the caller's signal may abort the run.
         stopWaiting();
+        // The program reports an interruption as a failure.
+        declareDrain(run.signal);
         started.resolve(run);
         return work.promise;
       },

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { processNameOf } from '../client/identity.ts';
 import { systemClock } from '../kube/system-clock.ts';
-import { firstAbort } from '../util/abort.ts';
+import { untilAborted } from '../util/abort.ts';
 import { builtins } from '../util/builtins.ts';
 import { pause, type Clock } from '../util/clock.ts';
 import { invalid } from '../util/errors.ts';
@@ -155,7 +155,7 @@ export class LeaderServer {
    * the term to end. Then `drain()` delays the resignation until all earlier responses have expired.
    */
   readonly lead = async (term: Leadership): Promise<void> => {
-    await firstAbort(term.signal);
+    await untilAborted(term.signal);
     await this.drain(term);
     // Wait after a loss, too: if the Lease was deleted, the end of this callback can let another candidate lead.
     if (this.#responsesValidForMs > 0) await pause(this.#clock, this.#responsesValidForMs);

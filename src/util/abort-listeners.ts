@@ -5,6 +5,8 @@ import { onNextTick } from './soon.ts';
 /**
  * Lets any number of waits share one listener on a signal. Node searches all listeners of a signal whenever one is
  * added or removed, so thousands of calls with the same shutdown signal would take quadratic time.
+ *
+ * Always listen in this way to a signal of the application. A direct listener makes its drain wait for the crash delay.
  */
 
 type Listener = () => void;
@@ -36,11 +38,20 @@ export function removeSharedListener(signal: AbortSignal | undefined, listener: 
 /** Returns all listeners of a signal, including those of {@link addSharedListener}. */
 export function abortListeners(signal: AbortSignal): readonly object[] {
   const registration = registrations.get(signal);
-  // Node cannot inspect the signals of jsdom.
-  const direct: readonly object[] = unlessThrown(() => getEventListeners(signal, 'abort')) ?? [];
-  return direct.flatMap((one) =>
+  return eventListeners(signal).flatMap((one) =>
     one === registration?.dispatch ? [...registration.listeners] : one,
   );
+}
+
+/** Whether the signal has a listener besides those of {@link addSharedListener}, as while a request uses it. */
+export function hasDirectListener(signal: AbortSignal): boolean {
+  const dispatch = registrations.get(signal)?.dispatch;
+  return eventListeners(signal).some((one) => one !== dispatch);
+}
+
+function eventListeners(signal: AbortSignal): readonly object[] {
+  // Node cannot inspect the signals of jsdom.
+  return unlessThrown(() => getEventListeners(signal, 'abort')) ?? [];
 }
 
 function register(signal: AbortSignal): Registration {

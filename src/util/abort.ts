@@ -83,10 +83,21 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   });
 }
 
+const awaited = new WeakSet<AbortSignal>();
+
+/** Whether {@link untilAborted} was called with this signal. */
+export function isAwaited(signal: AbortSignal): boolean {
+  return awaited.has(signal);
+}
+
 /**
  * Resolves when `signal` aborts, or at once if it has already aborted. Never rejects. Use it to keep a term, lock or
  * shard until the work has to stop. Unlike `events.once()`, it does not hang if the signal aborted while the work was
  * starting.
+ *
+ * If the callback then returns, and nothing else listened to `signal`, its successor starts without the crash delay.
+ * So if the callback aborts requests through `AbortSignal.any()` or its own controller, end it with
+ * `signal.throwIfAborted()`.
  *
  * @example
  * ```ts
@@ -107,5 +118,6 @@ export function untilAborted(signal: AbortSignal): Promise<void> {
     return failCall(UNTIL_ABORTED, error);
   }
   // Unlike a property of a hold, a function works with every signal, and costs nothing where it is not used.
+  awaited.add(signal);
   return firstAbort(signal);
 }

@@ -1,3 +1,4 @@
+import { declareDrain } from '../../callbacks/signal-watch.ts';
 import { firstAbort, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { chosenCrashDelayOf, crashDelayFor } from '../../protocol/crash-delay.ts';
@@ -138,6 +139,8 @@ async function serveShards(
   });
   const servePartition = async (owned: OwnedShard): Promise<void> => {
     const { shard: number, signal: leave } = owned;
+    // Each term has its own epoch, so a late write of this server is harmless.
+    declareDrain(leave);
     while (!leave.aborted) {
       const term = await beginTerm(context, names.partition(number), ttl, leave);
       if (!term) return;

@@ -207,6 +207,8 @@ export class Term implements Leadership {
 
   /** Starts the crash delay. The release stores its rest in the Lease, and the successor waits. */
   readonly onInterrupted = (): void => {
+    // By its own resignation, the work has stated that it has stopped.
+    if (this.resignedAt !== undefined) return;
     this.lease.keptUntil = this.#clock.now() + this.#candidate.crashDelayMs;
   };
 

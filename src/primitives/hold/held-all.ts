@@ -3,6 +3,7 @@ import type { Duration } from '../../util/duration.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { checkClockOnRead } from '../../callbacks/clock-check.ts';
 import { HELD_MEMBERS, type Held } from './held.ts';
+import { scopeOf } from './nested-hold.ts';
 
 /** Several locks that this process holds together, until the process releases them or any of the locks is lost. */
 export interface HeldAll<N extends string = string> extends AsyncDisposable {
@@ -52,10 +53,12 @@ export class HoldAll<N extends string> implements HeldAll<N> {
   }
 
   get signal(): AbortSignal {
-    if (this.#linked) return this.#linked.signal;
-    const signals = this.holds.map(({ signal }) => signal);
-    this.#linked = linked(signals);
-    checkClockOnRead(this.#linked.signal, anyAborted(signals));
+    if (!this.#linked) {
+      const signals = this.holds.map(({ signal }) => signal);
+      this.#linked = linked(signals);
+      checkClockOnRead(this.#linked.signal, anyAborted(signals));
+    }
+    for (const held of this.holds) scopeOf(held)?.watch(this.#linked.signal);
     return this.#linked.signal;
   }
 

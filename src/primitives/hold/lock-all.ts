@@ -58,11 +58,12 @@ export class LockAll<N extends string = string> {
     work: ((held: HeldAll<N>) => T | Promise<T>) & Ended<T>,
     options: AcquireOptions = {},
   ): Promise<T> {
-    if (!options.reentrant) return this.runHolding(() => this.acquire(options), work);
+    const { reentrant, signal } = options;
+    if (!reentrant) return this.runHolding(() => this.acquire(options), work, signal);
     return this.#track(async () => {
       const call = parseAcquireOptions(options, this.#context.deps.clock);
       return this.#keepingOuter(call, async (nested) =>
-        this.#runWith(this.#combine(await this.#acquireEach(call, nested)), work),
+        this.#runWith(this.#combine(await this.#acquireEach(call, nested)), work, signal),
       );
     });
   }
@@ -81,7 +82,7 @@ export class LockAll<N extends string = string> {
       const call = parseTryOptions(options);
       return this.#keepingOuter(call, async (nested) => {
         const held = await this.#tryEach(call, nested);
-        return held && { value: await this.#runWith(held, work) };
+        return held && { value: await this.#runWith(held, work, call.signal) };
       });
     });
   }
@@ -93,8 +94,9 @@ export class LockAll<N extends string = string> {
   async runHolding<T>(
     acquire: () => Promise<HeldAll<N>>,
     work: (held: HeldAll<N>) => T | Promise<T>,
+    signal?: AbortSignal,
   ): Promise<T> {
-    return this.#track(async () => this.#runWith(await acquire(), work));
+    return this.#track(async () => this.#runWith(await acquire(), work, signal));
   }
 
   /**
@@ -130,11 +132,15 @@ export class LockAll<N extends string = string> {
     return this.#context.tasks.run(`locks ${this.names.join(', ')}`, task);
   }
 
-  async #runWith<T>(held: HeldAll<N>, work: (held: HeldAll<N>) => T | Promise<T>): Promise<T> {
+  async #runWith<T>(
+    held: HeldAll<N>,
+    work: (held: HeldAll<N>) => T | Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
     try {
       const holds = held instanceof HoldAll ? held.holds : [];
       const byKey = holds.map((one, index) => [this.#holdKeyOf(index), one] as const);
-      return await runInside(byKey, () => work(held));
+      return await runInside(byKey, () => work(held), signal);
     } finally {
       await held.release();
     }

@@ -39,6 +39,9 @@ export class Lock {
    * `work` should stop when `signal` aborts: another process can get the lock soon. If `work` throws, `signal` aborts
    * before the release, which stops its other branches. So read the body of a failed `fetch` before you throw.
    *
+   * In an outage, the call waits at most 5 s for the release, which then continues. Await `close()` before
+   * `process.exit()`.
+   *
    * A free lock costs two writes. A wait costs a rejected write, a write to join the queue, and a watch.
    *
    * @example
@@ -48,7 +51,7 @@ export class Lock {
    * });
    * ```
    * @throws what `work` throws; LeaseholdError `LOST` if the lock was lost while `work` ran, or `EXPIRED` after
-   * `atMost`; and the errors of {@link Lock.acquire}
+   * `atMost`; the reason of the option `signal`, if that has stopped `work`; and the errors of {@link Lock.acquire}
    */
   async run<T>(
     work: ((held: Held) => T | Promise<T>) & Ended<T>,
@@ -58,7 +61,7 @@ export class Lock {
       // A reentrant call keeps the lock from now on, because the enclosing callback may end before `work` starts.
       const nested = options.reentrant ? this.#nestedHold(this.#parse(options), 'run') : undefined;
       const held = await (nested ? Promise.resolve(nested) : this.acquire(options));
-      return await this.#runWith(held, work);
+      return await this.#runWith(held, work, options.signal);
     });
   }
 
@@ -83,7 +86,7 @@ export class Lock {
       const call = parseTryOptions(options);
       const nested = this.#nestedHold(call, 'run');
       const held = await (nested ? Promise.resolve(nested) : this.tryWhileHolding([], call));
-      return held && { value: await this.#runWith(held, work) };
+      return held && { value: await this.#runWith(held, work, call.signal) };
     });
   }
 
@@ -185,10 +188,14 @@ export class Lock {
     return undefined;
   }
 
-  async #runWith<T>(own: Held, work: (held: Held) => T | Promise<T>): Promise<T> {
+  async #runWith<T>(
+    own: Held,
+    work: (held: Held) => T | Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
     let held = own;
     try {
-      return await runInside([[this.holdKey, own]], () => work(own));
+      return await runInside([[this.holdKey, own]], () => work(own), signal);
     } catch (error) {
       // After a downgrade, only a callback that succeeds can pass the read lock on to its caller.
       if (held instanceof Hold) held = held.work.hold;

@@ -4,7 +4,7 @@ import { ownMembers } from '../../util/own-members.ts';
 import { registerHold } from '../../callbacks/task-tracker.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { CallOptions } from './call-options.ts';
-import { HELD_MEMBERS, type Held, type Hold } from './held.ts';
+import { HELD_MEMBERS, Hold, type Held } from './held.ts';
 
 /** The hold that a reentrant call shares, and the scope of the innermost callback that uses it. */
 export interface OuterHold {
@@ -68,7 +68,7 @@ export class NestedHold implements Held {
       if (this.valid) this.#hold.work.addNested(this);
       else this.lose(this.#hold.loss);
     }
-    return this.#scope.signal;
+    return this.#scope.takeSignal();
   }
 
   get releaseRequested(): AbortSignal {
@@ -105,6 +105,12 @@ export class NestedHold implements Held {
     this.#scope.abort(loss);
     this.#leaveTask?.();
   }
+}
+
+/** Returns the scope of a lock or a permit, and undefined for any other object. */
+export function scopeOf(held: object): WorkScope | undefined {
+  if (held instanceof NestedHold) return held.scope;
+  return held instanceof Hold ? held.work.scope : undefined;
 }
 
 function outlivedError(name: string): LeaseholdError {

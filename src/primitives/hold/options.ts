@@ -17,7 +17,10 @@ export interface AcquireOptions {
    * most a second, which fails with `TIMEOUT` unless the lock is free. In `lockAll`, all locks share that second.
    */
   readonly timeout?: Duration | undefined;
-  /** Stops the wait. */
+  /**
+   * Stops the wait. The signal of another lock, term, job or shard also stops the callback of `run`. Any other signal,
+   * such as a timeout, lets a callback that has started finish.
+   */
   readonly signal?: AbortSignal | undefined;
   /**
    * If true, a call inside a `run()` callback on the same lock shares that hold, or throws its loss. If false (the

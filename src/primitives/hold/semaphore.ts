@@ -49,7 +49,7 @@ export class Semaphore {
     options: PermitOptions = {},
   ): Promise<T> {
     return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
-      return await runWith(await this.acquire(options), work);
+      return await runWith(await this.acquire(options), work, options.signal);
     });
   }
 
@@ -65,7 +65,7 @@ export class Semaphore {
   ): Promise<TryResult<T> | undefined> {
     return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
       const held = await this.tryAcquire(options);
-      return held && { value: await runWith(held, work) };
+      return held && { value: await runWith(held, work, options.signal) };
     });
   }
 
@@ -136,9 +136,13 @@ export class Semaphore {
   }
 }
 
-async function runWith<T>(held: Held, work: (held: Held) => T | Promise<T>): Promise<T> {
+async function runWith<T>(
+  held: Held,
+  work: (held: Held) => T | Promise<T>,
+  signal: AbortSignal | undefined,
+): Promise<T> {
   try {
-    return await runInside([[undefined, held]], () => work(held));
+    return await runInside([[undefined, held]], () => work(held), signal);
   } finally {
     await held.release();
   }

@@ -1,12 +1,14 @@
-import { firstAbort, isAborted, linked } from '../../util/abort.ts';
+import { firstAbort, isAborted, isAwaited, linked } from '../../util/abort.ts';
+import { addSharedListener } from '../../util/abort-listeners.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
+import { stopReasonOf } from '../../callbacks/abort-source.ts';
 import type { RunCall } from '../../callbacks/clean-up.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { WorkScope } from '../../callbacks/work-scope.ts';
 import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
-import { Hold, type Held } from '../hold/held.ts';
+import { isHold, type Held, type Hold } from '../hold/held.ts';
 import type { Lock } from '../hold/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { hasWaiters, recordIn } from '../../protocol/record.ts';
@@ -135,6 +137,7 @@ export class ShardWorker {
   /** Signals the work to stop, or cancels the wait for the lock. */
   end(reason: LeaseholdError): void {
     this.#stop.abort(reason);
+    if (this.isOwner) this.#hold?.work.scope.abort(reason);
   }
 
   /** Whether the shard's lock is kept for the crash delay. */
@@ -171,33 +174,34 @@ export class ShardWorker {
   /** Runs the work while the lock is held. Never rejects. */
   async #runWhileHeld(held: Held): Promise<void> {
     const { name, deps, call, stop } = this.#context;
-    if (held instanceof Hold) this.#hold = held;
-    if (stop.aborted) return;
-    if (held instanceof Hold) call.add(held.work.scope);
+    if (!isHold(held)) throw new TypeError('internal error: the lock of a shard is reentrant');
+    this.#hold = held;
+    if (stop.aborted || this.#stop.signal.aborted) return;
+    call.add(held.work.scope);
     const { shard } = this;
-    const { signal, unlink } = linked([held.signal, this.#stop.signal]);
+    // This callback does not take the signal, so only the tries of the work decide on a crash delay.
+    const { signal } = held.work.scope;
     const monitor = this.#monitorStop(held, signal);
     this.isOwner = true;
     deps.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
     while (!signal.aborted) await this.#work(held, signal, monitor);
-    unlink();
     this.isOwner = false;
     const { reason } = signal as { reason: unknown };
     deps.observe({ type: 'shard-ended', shards: name, shard, reason: textOf(reason) });
   }
 
   /** The hold notifies the monitor of a loss, and of the end of the work. Only the worker knows of a handover. */
-  #monitorStop(held: Held, signal: AbortSignal): StopMonitor {
+  #monitorStop(held: Hold, signal: AbortSignal): StopMonitor {
     const { deps, delaysHandover } = this.#context;
     const monitor = new StopMonitor(deps, { kind: 'shard', name: held.name }, held);
-    if (held instanceof Hold) held.work.stopMonitor = monitor;
-    if (!delaysHandover) signal.addEventListener('abort', () => monitor.onStopRequested());
+    held.work.stopMonitor = monitor;
+    if (!delaysHandover) addSharedListener(signal, () => monitor.onStopRequested());
     return monitor;
   }
 
   /** Each try has its own scope, so that a failure stops what the try has started. */
-  async #work(held: Held, signal: AbortSignal, monitor: StopMonitor): Promise<void> {
-    const scope = new WorkScope(held, [{ signal }]);
+  async #work(held: Hold, signal: AbortSignal, monitor: StopMonitor): Promise<void> {
+    const scope = new WorkScope(held, [held.work.scope]);
     const owned: OwnedShard = {
       shard: this.shard,
       signal: scope.signal,
@@ -206,10 +210,13 @@ export class ShardWorker {
         return held.valid;
       },
     };
-    const { clock } = this.#context.deps;
+    const { stop, deps } = this.#context;
+    const { clock } = deps;
     const startedAt = clock.now();
     try {
       await scope.run(() => this.#context.work(owned));
+      // The signal of an enclosing callback aborts before that of the shard, and the work may have used it.
+      if (stopReasonOf(stop) && !signal.aborted && !isAwaited(scope.signal)) held.onInterrupted();
       // The work is done. Keep the lock, so that no other member runs the shard's work again.
       await firstAbort(signal);
     } catch (error) {
@@ -218,7 +225,6 @@ export class ShardWorker {
         return;
       }
       // The work has used the signal that was passed to `run()`, so the shard only waits for its next owner.
-      const { stop } = this.#context;
       if (stop.aborted && this.isDelayed) {
         monitor.onError(error, stop);
         return firstAbort(signal);

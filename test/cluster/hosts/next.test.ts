@@ -31,6 +31,7 @@ const BUILD_TIMEOUT_MS = 900_000;
 /** The application's own code. A request holds its lock until the test writes to stdin. */
 const WORK = `
 import { once } from 'node:events';
+import { untilAborted } from 'leasehold';
 import { getLeasehold } from './leasehold';
 
 const seen = globalThis as { leaderClient?: unknown };
@@ -43,7 +44,7 @@ export async function sendOpenInvoices({ signal }: { signal: AbortSignal }) {
 export async function reconcileUntil(signal: AbortSignal) {
   seen.leaderClient = await getLeasehold();
   console.log('leading');
-  await once(signal, 'abort');
+  await untilAborted(signal);
 }
 `;
 

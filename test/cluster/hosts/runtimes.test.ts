@@ -30,7 +30,7 @@ const HOLD = `
   held.signal.addEventListener('abort', () => held.release());
   void leasehold.election('controller', ${JSON.stringify(LONG_TERM)}).run(async ({ signal }) => {
     console.log('holding in', process.pid);
-    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    await untilAborted(signal);
   });
   setInterval(() => {}, 1000);`;
 
@@ -54,7 +54,7 @@ async function writeApp(body: string): Promise<string> {
   const { namespace } = fixture();
   const path = inProject(`${namespace}.mjs`);
   const source = `
-    import { connect } from 'leasehold';
+    import { connect, untilAborted } from 'leasehold';
     const options = ${JSON.stringify({ namespace, ttl: LONG_TTL, releaseOnSignals: true })};
     const leasehold = await connect(options);
     ${body}`;

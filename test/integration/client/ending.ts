@@ -3,9 +3,8 @@
  * first client holds a lock and stops its work slowly. The second client waits for a lock, a latch and an election,
  * which never become available.
  */
-import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../../src/index.ts';
+import { connect, untilAborted } from '../../../src/index.ts';
 import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
 
 const [kubeconfig = '', identity = '', option = '', endsAfter = '500'] = process.argv.slice(2);
@@ -19,7 +18,7 @@ const held = await waiting.lock(`${identity}-held`).acquire();
 held.signal.addEventListener('abort', () => void held.release());
 await working.lock(`${identity}-work`).run(async ({ signal }) => {
   process.stdout.write('works\n');
-  await once(signal, 'abort');
+  await untilAborted(signal);
   process.stdout.write('stops\n');
   await sleep(Number(endsAfter));
   process.stdout.write('stopped\n');

@@ -3,7 +3,7 @@
  * keeps working until stdin is closed.
  */
 import { once } from 'node:events';
-import { connect } from '../../../src/index.ts';
+import { connect, untilAborted } from '../../../src/index.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 
 const [namespace = '', ...more] = process.argv.slice(2);
@@ -21,7 +21,7 @@ const leasehold = await connect({
 });
 await leasehold.lock('work').run(async ({ signal }) => {
   process.stdout.write('works\n');
-  await once(signal, 'abort');
+  await untilAborted(signal);
   process.stdout.write(`stops: ${(signal.reason as { code: string }).code}\n`);
   await once(process.stdin.resume(), 'end');
   process.stdout.write('stopped\n');

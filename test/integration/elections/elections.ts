@@ -5,6 +5,7 @@ import type {
   Leadership,
   StandOptions,
 } from '../../../src/index.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import type { Client } from '../../../harness/cluster/helpers.ts';
 
 /**
@@ -18,14 +19,7 @@ export function runCandidate(
   stand: StandOptions = {},
 ): Election {
   const election = leasehold.election(name, options);
-  void election.run(
-    ({ signal }: Leadership) =>
-      new Promise((resolve) => {
-        if (signal.aborted) resolve(undefined);
-        signal.addEventListener('abort', resolve, { once: true });
-      }),
-    stand,
-  );
+  void election.run(({ signal }: Leadership) => untilAborted(signal), stand);
   return election;
 }
 

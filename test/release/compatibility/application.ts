@@ -43,7 +43,7 @@ const LONG_TERM = { leaseDuration: '600s', renewDeadline: '400s', retryPeriod: '
 const FAILOVER_TIMEOUT_MS = 120_000;
 
 const settings = JSON.parse(process.env.APPLICATION ?? '{}') as ApplicationSettings;
-const { connect } = (await import(settings.library)) as typeof Library;
+const { connect, untilAborted } = (await import(settings.library)) as typeof Library;
 const { kubeconfig, identity, ttlSeconds, lockServers, cron, restAfter } = settings;
 const DAILY = { cron, atMost: '1m', catchUp: 'last' } as const;
 const waited = new Set<string>();
@@ -294,7 +294,7 @@ const work = {
       async (owned) => {
         shards.add(owned.shard);
         changed();
-        if (!owned.signal.aborted) await once(owned.signal, 'abort');
+        await untilAborted(owned.signal);
         shards.delete(owned.shard);
         changed();
       },

@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { untilAborted, type Leasehold } from '../../../src/index.ts';
 import { TestCluster, type TestProcessOptions } from '../../../src/testing/index.ts';
+import { addSharedListener } from '../../../src/util/abort-listeners.ts';
 
 type Work = (hold: { readonly signal: AbortSignal }) => Promise<void>;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
@@ -41,7 +42,7 @@ async function contest(run: Run, work: Work, options: TestProcessOptions = {}, r
   const taken = Promise.withResolvers<number>();
   let abortedAt = NaN;
   run(holder.leasehold, (hold) => {
-    hold.signal.addEventListener('abort', () => (abortedAt = next.leasehold.clock.now()));
+    addSharedListener(hold.signal, () => (abortedAt = next.leasehold.clock.now()));
     started.resolve(undefined);
     return work(hold);
   }).catch(() => undefined);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import type { Held } from '../../../src/primitives/hold/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
@@ -183,7 +183,7 @@ describe('after manual edits and restores', () => {
         const every = schedules.job('report', { every: '1m', atMost: '10m' });
         void every.run(({ signal }) => {
           runs.push(name);
-          return firstAbort(signal);
+          return untilAborted(signal);
         });
       };
       job(a);

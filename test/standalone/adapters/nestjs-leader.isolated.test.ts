@@ -61,7 +61,10 @@ function leader(work: (leadership: Leadership) => unknown = ({ signal }) => unti
 /** Like {@link leader}, but the method ends only when the test calls `finish`. */
 function slowLeader() {
   const ended: PromiseWithResolvers<void> = Promise.withResolvers();
-  return { ...leader(() => ended.promise), finish: ended.resolve };
+  return {
+    ...leader(({ signal }) => untilAborted(signal).then(() => ended.promise)),
+    finish: ended.resolve,
+  };
 }
 
 const aborted = (signals: readonly AbortSignal[]) => signals.map((signal) => signal.aborted);

@@ -14,7 +14,7 @@ import { LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Leasehold, type ScheduledRun } from '../../../src/index.ts';
+import { Leasehold, untilAborted, type ScheduledRun } from '../../../src/index.ts';
 import {
   currentHold,
   LeaderOnly,
@@ -199,7 +199,7 @@ describe('@LeaderOnly', () => {
     @LeaderOnly('controller')
     async reconcile(): Promise<void> {
       this.signal = currentHold().signal;
-      await this.work.next();
+      await Promise.all([this.work.next(), untilAborted(this.signal)]);
     }
   }
 

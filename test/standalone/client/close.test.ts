@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FAILS, outcomeOf, on, sleep } from '../support/world/helpers.ts';
 import { locked } from '../support/world/locked.ts';
@@ -11,7 +11,7 @@ import { World } from '../support/world/world.ts';
  */
 function slowToStop(world: World, stopDelayMs: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
-    await firstAbort(signal);
+    await untilAborted(signal);
     await sleep(world, stopDelayMs);
     return world.time.now;
   };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { electionTimes } from '../../../src/primitives/election/options.ts';
 import { released } from '../../../src/protocol/election-lease.ts';
 import { LeaderServer } from '../../../src/sidecar/leader-server.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import {
   contested,
   leaseOf,
@@ -60,7 +60,7 @@ describe.each([
     'a candidate leads as soon as the work of a closing leader ends, %s its next renewal',
     async (__, stopMs) => {
       const { world, time, election } = soleCandidate();
-      void election.run(({ signal }) => firstAbort(signal).then(() => sleep(world, stopMs)));
+      void election.run(({ signal }) => untilAborted(signal).then(() => sleep(world, stopMs)));
       await time.advance(1_000);
       const b = runCandidate(world, 'b').process;
       await time.advance(3_300);

@@ -6,7 +6,7 @@ import { candidate, contested, withLeader, leaseOf } from '../support/world/cand
 import { on, sleep } from '../support/world/helpers.ts';
 import { LEASE_DURATION } from '../support/world/times.ts';
 import { World } from '../support/world/world.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 
 const OUTAGE = 13_000;
 
@@ -26,7 +26,7 @@ function runs(world: World, process: VirtualProcess, identity: string, stopsAfte
     working += 1;
     expect(working).toBe(1);
     terms.push({ at: world.time.now, fence });
-    await firstAbort(signal);
+    await untilAborted(signal);
     await sleep(world, stopsAfter);
     working -= 1;
   };
@@ -142,7 +142,7 @@ describe('a former leader', () => {
       const election = process.election('controller', { identity: name });
       const work = async ({ signal }: Leadership): Promise<void> => {
         leaders.push(name);
-        await firstAbort(signal);
+        await untilAborted(signal);
       };
       election.run(work).catch((error: unknown) => world.fail(error));
       return { process, election };

@@ -4,7 +4,7 @@ import { soleCandidate, candidate, leaseOf, withoutLeader } from '../support/wor
 import { rejection, sleep } from '../support/world/helpers.ts';
 import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from '../support/world/times.ts';
 import { World } from '../support/world/world.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 
 describe('a candidate with a health check', () => {
   it('does not campaign until it is healthy', async () => {
@@ -45,7 +45,7 @@ describe('a candidate with a health check', () => {
     const terms: string[] = [];
     void a.election.run(async (term) => {
       terms.push(term.identity);
-      await firstAbort(term.signal);
+      await untilAborted(term.signal);
       expect(term.signal.reason).toMatchObject({ code: 'ABORTED' });
       expect(term.valid).toBe(true);
       await sleep(world, 3_000);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { soleCandidate, withLeader, leaseOf, withoutLeader } from '../support/world/candidates.ts';
 import { collected, rejection, sleep } from '../support/world/helpers.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { LEASE_DURATION } from '../support/world/times.ts';
 
 describe('Election.run', () => {
@@ -13,7 +13,7 @@ describe('Election.run', () => {
     const running = a.election.run(
       async ({ fence, signal }) => {
         terms.push(fence);
-        await firstAbort(signal);
+        await untilAborted(signal);
       },
       { signal: stop.signal },
     );

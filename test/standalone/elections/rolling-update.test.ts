@@ -8,7 +8,7 @@ import {
   leaseOf,
 } from '../support/world/candidates.ts';
 import { World } from '../support/world/world.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 
 const START_MS = 5_000;
 
@@ -70,7 +70,7 @@ describe('a leader that shuts down', () => {
   it('stores the duration of its candidacy in the Lease when its abort signal stops it', async () => {
     const { world, time, process, election } = soleCandidate();
     const stop = new AbortController();
-    const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });
+    const running = election.run(({ signal }) => untilAborted(signal), { signal: stop.signal });
     await time.advance(60_000);
     stop.abort();
     await time.settled(running);

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { firstAbort, untilAborted } from '../../../src/util/abort.ts';
 import { partitionOf } from '../../../src/lock-server/server/messages.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { must, sleep } from '../support/world/helpers.ts';
@@ -153,7 +153,7 @@ describe('a lock that is stored in a Lease', () => {
     a.lock('x')
       .run(async ({ signal }) => {
         started.resolve(signal);
-        await firstAbort(signal);
+        await untilAborted(signal);
         await sleep(world, 1_000);
       })
       .catch(() => undefined);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { serveIfReachable } from '../../../src/cli/commands/server/reachability.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import type { StatusEntry } from '../../../src/index.ts';
 import type { ChannelListener, Endpoint } from '../../../src/lock-server/server/network.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
@@ -52,7 +52,7 @@ function startOutsideCluster(servers: StatusEntry[], ...reachable: string[]) {
   const seen = { began: false, ended: false };
   const over = serveIfReachable(place, end.signal, async (signal) => {
     seen.began = true;
-    await firstAbort(signal);
+    await untilAborted(signal);
     seen.ended = true;
   }).then(
     () => 'in order',

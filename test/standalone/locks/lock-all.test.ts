@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import { enclosingHolds } from '../../../src/primitives/hold/run-inside.ts';
 import { TTL, on, rejection, sleep } from '../support/world/helpers.ts';
@@ -220,7 +220,7 @@ describe('lockAll', () => {
     const { world, time, a } = new World();
     const order: string[] = [];
     const running = a.locks.lockAll(['x', 'y']).run(async ({ signal }) => {
-      await firstAbort(signal);
+      await untilAborted(signal);
       await sleep(world, 500);
       expect(world.holders('x')).toHaveLength(1);
       order.push('work');

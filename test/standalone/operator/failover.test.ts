@@ -3,7 +3,7 @@ import { Manager } from '../../../src/operator/manager.ts';
 import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
 import { ANY_CONTAINER, LEADER_POD_ANNOTATION, microTime } from '../../../src/protocol/lease.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { pause } from '../../../src/util/clock.ts';
 import {
   CRASH_DELAY_MS,
@@ -171,7 +171,7 @@ describe('with an operator and default settings', () => {
     for (const { name, leasehold } of [pod, neighbor]) {
       void leasehold.shards('orders', { count: 4 }).run(async ({ shard, signal }) => {
         owners.set(shard, name);
-        await firstAbort(signal);
+        await untilAborted(signal);
       });
     }
     await world.time.advance(15_000);
@@ -188,7 +188,7 @@ describe('with an operator and default settings', () => {
       void leasehold.job('report', { ...options, atMost: '10m' }).run(async ({ signal }) => {
         runners.push(name);
         started.resolve(undefined);
-        await firstAbort(signal);
+        await untilAborted(signal);
       });
       await world.time.settled(started.promise, 3_600_000);
     }

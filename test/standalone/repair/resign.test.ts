@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { resignRequest, withResignRequest } from '../../../src/protocol/election-lease.ts';
 import {
   requestResignation,
@@ -33,7 +33,7 @@ describe('a leader that is asked to resign', () => {
     const { world, time, a, b } = withoutLeader();
     let stoppedAt = 0;
     void a.election.run(async ({ signal }) => {
-      await firstAbort(signal);
+      await untilAborted(signal);
       expect(signal.reason).toMatchObject({ code: 'ABORTED' });
       await sleep(world, 7_000);
       stoppedAt = time.now;
@@ -82,7 +82,7 @@ describe('a leader that is asked to resign', () => {
     const again = new Promise<number>((resolve) => {
       void a.election.run(async ({ signal }) => {
         if (resignedAt !== undefined) resolve(time.now);
-        await firstAbort(signal);
+        await untilAborted(signal);
         await sleep(world, 3 * RETRY_PERIOD);
         resignedAt = time.now;
       });
@@ -151,7 +151,7 @@ describe('when a leader ends its own term, the callback of run()', () => {
     const [a, b, c] = [candidate(world, 'a'), candidate(world, 'b'), candidate(world, 'c')];
     let endedAt = Number.POSITIVE_INFINITY;
     void a.election.run(async ({ signal }) => {
-      await firstAbort(signal);
+      await untilAborted(signal);
       await sleep(world, 3_000);
       endedAt = time.now;
     });
@@ -183,8 +183,8 @@ describe('when a leader ends its own term, the callback of run()', () => {
       await time.advance(100);
       const next = b.lead();
       if (how !== 'directly') await time.settled(a.election.transfer('b'), 5_000);
-      await time.settled(next, 5_000);
-      expect(time.now).toBeGreaterThanOrEqual(endedAt);
+      await time.settled(next, 8_000);
+      expect(time.now).toBeGreaterThanOrEqual(endedAt + 3_000);
     },
   );
 });

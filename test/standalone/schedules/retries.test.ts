@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import type { JobOptions } from '../../../src/primitives/schedule/options.ts';
 import { failure } from '../support/diagnostics.ts';
 import { type JobRunners, UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
@@ -67,7 +67,7 @@ describe('a failed job run', () => {
     const signalled: number[] = [];
     crew.work = async (_, run) => {
       if (run.tryNumber === 1) throw new Error('no paper');
-      await firstAbort(run.signal);
+      await untilAborted(run.signal);
       signalled.push(time.now);
     };
     crew.start('a', { ...HOURLY, atMost: '1m' });
@@ -108,7 +108,7 @@ describe('a failed job run', () => {
     const { time, crew } = new World();
     crew.work = async (by, run) => {
       if (by !== 'a') return;
-      await firstAbort(run.signal);
+      await untilAborted(run.signal);
     };
     const a = crew.start('a', HOURLY);
     await time.advance(UNTIL_FIRST_MS + 1_000);

@@ -8,7 +8,7 @@ import { withRunningJob } from '../support/world/running-job.ts';
 import { SupervisedWorld } from '../support/world/supervised.ts';
 import { World } from '../support/world/world.ts';
 import { LeaseholdError } from '../../../src/util/errors.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 
 const HOURLY: JobOptions = { cron: '17 * * * *', atMost: '30s' };
 const PUNCTUAL: JobOptions = { ...HOURLY, catchUp: 'skip' };
@@ -381,7 +381,7 @@ describe('the callback of a job', () => {
   it('is aborted after atMost, and recorded as timed out', async () => {
     const { time, crew } = new World();
     crew.work = async (_, run) => {
-      await firstAbort(run.signal);
+      await untilAborted(run.signal);
       expect(run.signal.reason).toMatchObject({ code: 'TIMEOUT' });
       expect(run.valid).toBe(false);
     };
@@ -407,7 +407,7 @@ describe('the callback of a job', () => {
   it('is aborted on close, and its outcome is stored before close resolves', async () => {
     const { world, time, crew } = new World();
     crew.work = async (_, run) => {
-      await firstAbort(run.signal);
+      await untilAborted(run.signal);
       expect(run.signal.reason).toMatchObject({ code: 'CLOSED' });
     };
     const a = crew.start('a');
@@ -474,7 +474,7 @@ describe('the callback of a job', () => {
     crew.work = async (by, run) => {
       if (by !== 'a') return;
       runs.push(run);
-      await firstAbort(run.signal);
+      await untilAborted(run.signal);
     };
     const a = crew.start('a', { every: '1m', atMost: '20m' });
     await time.advance(UNTIL_FIRST_MS + 1_000);

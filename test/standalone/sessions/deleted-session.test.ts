@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { firstAbort, untilAborted } from '../../../src/util/abort.ts';
 import { Claim } from '../../../src/sidecar/claim.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FAILS, TTL, deleteSessions, on, rejection, sleep } from '../support/world/helpers.ts';
@@ -21,7 +21,7 @@ describe('a process whose session was deleted', () => {
         mode === 'permit' ? locks.semaphore('x', 1) : locks.lock('x', { mode });
       const working = locks(a)
         .run(async ({ signal }) => {
-          await firstAbort(signal);
+          await untilAborted(signal);
           await sleep(world, 3_000);
           endedAt = time.now;
         })
@@ -82,7 +82,7 @@ describe('a process whose session was deleted', () => {
   it('does not release a lock that has a lock-delay', async () => {
     const { world, time, a, b } = new World();
     const ask = { mode: 'exclusive', lockDelay: 5 } as const;
-    const working = rejection(a.lock('x', ask).run(({ signal }) => firstAbort(signal)));
+    const working = rejection(a.lock('x', ask).run(({ signal }) => untilAborted(signal)));
     await time.advance(100);
     const waiting = b.acquire('x', {}, ask);
     await time.advance(100);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { firstAbort, untilAborted } from '../../../src/util/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { failure } from '../support/diagnostics.ts';
@@ -96,7 +96,7 @@ describe('a holder whose API requests fail', () => {
 
   it("learns immediately that its lock's Lease was deleted, even while another caller in its process waits", async () => {
     const { world, time, a, b } = new World();
-    const work = rejection(a.lock('x').run(({ signal }) => firstAbort(signal)));
+    const work = rejection(a.lock('x').run(({ signal }) => untilAborted(signal)));
     await time.advance(1_000);
     const next = b.acquire('x');
     await time.advance(100);

@@ -2,13 +2,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { emitProcessWarning } from '../../../src/client/log.ts';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { contested } from '../support/world/candidates.ts';
 import { MINUTE, TTL, on } from '../support/world/helpers.ts';
 import { contended } from '../support/world/locked.ts';
 
-const work = ({ signal }: { readonly signal: AbortSignal }) => firstAbort(signal);
+const work = ({ signal }: { readonly signal: AbortSignal }) => untilAborted(signal);
 const SESSION = /session first-\w+ seems dead, and loses its place in x.* in \d+\.\d s/;
 
 /** What a process without a logger prints. */

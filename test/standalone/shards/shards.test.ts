@@ -3,7 +3,7 @@ import type { OwnedShard } from '../../../src/primitives/shards/shard-worker.ts'
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FORBIDDEN, TTL, on, rejection, sleep, must } from '../support/world/helpers.ts';
 import { World } from '../support/world/world.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 
 /** Tracks which process works on which shard, as reported by the work callbacks. */
 class ShardTracker {
@@ -86,7 +86,7 @@ class ShardTracker {
     }
     workers.add(process.name);
     this.starts += 1;
-    await firstAbort(signal);
+    await untilAborted(signal);
     this.reasons.push(signal.reason);
     if (owned.valid) await sleep(this.world, stopsAfter);
     this.died(process, shard);
@@ -302,7 +302,7 @@ describe('shards', () => {
       const { time, a } = new World();
       const calls: number[] = [];
       const running = a.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
-        if (shard === 1) return firstAbort(signal);
+        if (shard === 1) return untilAborted(signal);
         calls.push(time.now);
         throw thrown;
       });
@@ -348,7 +348,7 @@ describe('shards', () => {
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
       begun.push(shard);
-      return firstAbort(signal);
+      return untilAborted(signal);
     });
     await time.advance(30_000);
     expect(begun).toEqual([]);
@@ -363,7 +363,7 @@ describe('shards', () => {
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
       begun.push(shard);
-      return firstAbort(signal);
+      return untilAborted(signal);
     });
     await time.advance(100);
     tracker.enter('c');
@@ -381,7 +381,7 @@ describe('shards', () => {
     const { world, time, a } = new World();
     const running = a.shards.shards('orders', { count: 2 }).run(async ({ shard, signal }) => {
       if (shard === 0) await a.close();
-      await firstAbort(signal);
+      await untilAborted(signal);
     });
     await time.settled(running, 60_000);
     await time.advance(1_000);

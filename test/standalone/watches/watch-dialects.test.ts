@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Leasehold } from '../../../src/client/leasehold.ts';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
 import { TestProcess } from '../../../src/testing/test-process.ts';
@@ -218,7 +218,7 @@ describe.each<[WatchDialect, Limits]>([
       working.set(name, own);
       const work = async ({ shard, signal }: { shard: number; signal: AbortSignal }) => {
         own.add(shard);
-        await firstAbort(signal);
+        await untilAborted(signal);
         own.delete(shard);
       };
       void leasehold.shards('x', { count: 4 }).run(work);

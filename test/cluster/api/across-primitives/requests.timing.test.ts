@@ -1,6 +1,7 @@
 /** These counts need a quick API server: a write that takes over a second adds a read and a probe. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { untilAborted } from '../../../../src/index.ts';
 import { Program } from '../../../../harness/process/program.ts';
 import type { ClusterAccess } from '../../../../harness/cluster/access.ts';
 import { ApiRequestError } from '../../../../harness/cluster/client.ts';
@@ -255,10 +256,7 @@ describe('requests, counted by the API server', () => {
           async ({ signal }) => {
             begun += 1;
             if (begun === shards) stop.abort();
-            await new Promise((resolve) => {
-              if (signal.aborted) resolve(undefined);
-              signal.addEventListener('abort', resolve, { once: true });
-            });
+            await untilAborted(signal);
           },
           { signal: stop.signal },
         );

@@ -1,6 +1,6 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
 import { serve } from '../../../../src/lock-server/server/serve.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import { leadOnce } from '../../../../harness/util/lead-once.ts';
 
 interface Caller {
@@ -11,7 +11,7 @@ interface Caller {
 }
 
 const NEVER = new AbortController().signal;
-const untilLost = ({ signal }: { signal: AbortSignal }): Promise<void> => firstAbort(signal);
+const untilLost = ({ signal }: { signal: AbortSignal }): Promise<void> => untilAborted(signal);
 
 /** Each process repeats one of these calls, with a pause in between. */
 export const PROGRAMS = {

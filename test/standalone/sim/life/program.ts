@@ -1,5 +1,5 @@
 import { Leasehold } from '../../../../src/client/leasehold.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import { textOf } from '../../../../src/util/errors.ts';
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
@@ -103,7 +103,7 @@ export class Program {
 
   /** Works until the abort signal, and then takes a moment to stop. */
   readonly work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
-    await firstAbort(signal);
+    await untilAborted(signal);
     await this.pause(MAX_STOP_MS);
   };
 

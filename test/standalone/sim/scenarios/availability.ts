@@ -1,5 +1,5 @@
 import { seeded } from '../../../../harness/util/random.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import type { Random } from '../../../../src/util/clock.ts';
 import { textOf } from '../../../../src/util/errors.ts';
 import { Violation } from '../invariants/violation.ts';
@@ -147,7 +147,7 @@ async function startWork(
   const shards = process.shards.shards('orders', { count: 2 });
   const running = [
     job.run(() => undefined, { signal }),
-    shards.run((owned) => firstAbort(owned.signal), { signal }),
+    shards.run((owned) => untilAborted(owned.signal), { signal }),
   ];
   const ended = Promise.all(running).catch((error: unknown) => {
     world.fail(new Violation('gave-up', textOf(error)));

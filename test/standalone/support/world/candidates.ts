@@ -1,7 +1,7 @@
 import type { Election } from '../../../../src/primitives/election/election.ts';
 import type { ElectionOptions } from '../../../../src/primitives/election/options.ts';
 import type { Leadership } from '../../../../src/primitives/election/term.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { must } from './helpers.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
@@ -26,7 +26,7 @@ export function candidateOf(process: VirtualProcess, options?: ElectionOptions):
 /** Creates a candidate that campaigns continuously, and leads in each term until it is asked to stop. */
 export function runCandidate(world: World, name: string, options?: ElectionOptions): Candidate {
   const standing = candidate(world, name, options);
-  void standing.election.run(({ signal }) => firstAbort(signal));
+  void standing.election.run(({ signal }) => untilAborted(signal));
   return standing;
 }
 
