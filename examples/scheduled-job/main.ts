@@ -10,13 +10,8 @@ const database = new Pool({ connectionString: process.env.DATABASE_URL });
 // The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 
-const leasehold = await connect({
-  releaseOnSignals: true,
-  // After a failed run, the job continues with the next tick.
-  onEvent: (event) => {
-    if (event.type === 'run-failed') console.error(`${event.outcome}: ${event.error}`);
-  },
-});
+// A failed run is printed as a warning, and the job continues with the next tick.
+const leasehold = await connect({ releaseOnSignals: true });
 
 // The job is due six times per night, although one run is enough. This job does not repeat a failed run, so the later
 // runs act as retries.

@@ -14,14 +14,8 @@ const database = new Pool({ connectionString: process.env.DATABASE_URL });
 // The server closed an idle connection. Without a listener, this event would crash the process.
 database.on('error', (error) => console.error(error.message));
 
-const leasehold = await connect({
-  releaseOnSignals: true,
-  // After a failure, such as a database outage, the shard's callback is restarted with a delay.
-  onEvent: (event) => {
-    if (event.type === 'shard-failed')
-      console.error(`shard ${String(event.shard)}: ${event.error}`);
-  },
-});
+// A failure, such as a database outage, is printed as a warning, and the shard's callback is restarted with a delay.
+const leasehold = await connect({ releaseOnSignals: true });
 
 await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, fence }) => {
   const owner = { shard, fence, name: leasehold.identity };

@@ -53,11 +53,11 @@ export interface ConnectOptions {
   /** Like `labels`, for annotations. The environment variable is `LEASEHOLD_ANNOTATIONS`. */
   readonly annotations?: Readonly<Record<string, string>> | undefined;
   /**
-   * A pino logger, or one with the same methods. Without `logger` and `onEvent`, only unexpected events are reported,
+   * A pino logger, or one with the same methods. Without one, only unexpected events are reported,
    * as process warnings: see `docs/reference/telemetry.md`.
    */
   readonly logger?: EventLogger | undefined;
-  /** Called with every event of locks, elections and the session. */
+  /** Called with every event of the client. It does not replace the process warnings: only `logger` does. */
   readonly onEvent?: Observer | undefined;
   /**
    * Whether `connect()` checks the RBAC permissions for locks, and fails if one is missing. The default is `true`. An

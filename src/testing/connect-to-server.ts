@@ -35,7 +35,7 @@ export async function connectToServer(
     const clock = { ...cluster.clock, untilStopped: ifTimersAreFake };
     return Promise.resolve({ ...cluster, clock });
   };
-  return connectTo(open, options);
+  return connectTo(open, options, { keepsWarnings: true });
 }
 
 /** Resolves only if the test has replaced the timers and does not advance them. `close()` then skips its own waits. */

@@ -1,14 +1,13 @@
 import { expect, it } from 'vitest';
-import type { LeaseholdEvent } from '../../../src/index.ts';
+import type { ConnectOptions } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from '../support/diagnostics.ts';
 
 /** Runs a job that throws in its first two runs, and returns the process warnings. */
-async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
+async function warningsOfFailures(options: ConnectOptions): Promise<string[]> {
   const warnings = processWarnings();
   await using server = await ApiServer.start();
-  const onEvent = hasHandler ? (_: LeaseholdEvent): void => undefined : undefined;
-  await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});
+  await using leasehold = await connectToServer(server, options);
   let runs = 0;
   await new Promise<void>((resolve) => {
     const job = leasehold.job('report', { every: '1s', atMost: '1m' });
@@ -23,14 +22,20 @@ async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
   return warnings;
 }
 
-it('a failed job emits a process warning if there is no onEvent handler', async () => {
-  const warnings = await warningsOfFailures(false);
+const ignore = (): void => undefined;
+
+it.each([
+  ['by default', {}],
+  ['beside onEvent', { onEvent: ignore }],
+])('a failed job emits a process warning %s', async (_, options) => {
+  const warnings = await warningsOfFailures(options);
   expect(warnings).toHaveLength(2);
   expect(warnings[0]).toMatch(
     /^leasehold: the run of job report for .* ended \(failed\): no paper/,
   );
 });
 
-it('a failed job emits no process warning if there is an onEvent handler', async () => {
-  expect(await warningsOfFailures(true)).toEqual([]);
+it('a failed job emits no process warning if there is a logger', async () => {
+  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+  expect(await warningsOfFailures({ logger })).toEqual([]);
 });
