@@ -16,6 +16,7 @@ export type PackageSet =
   | 'nest-12'
   | 'node-elector'
   | 'old-client-node'
+  | 'open-telemetry'
   | 'pm2'
   | 'prisma'
   | 'redlock-users';

@@ -51,7 +51,7 @@ async function send(what: string, { headers = {}, body = '', to = sidecar }: Opt
   return { status: response.statusCode, headers: response.headers, text: responseText, json };
 }
 
-test('the metrics port counts holders and responses, and serves no locks', async () => {
+test('the metrics port reports holders, responses, leaders and runs, and serves no locks', async () => {
   const program = fixture().start('sidecar', '--port', '0', '--metrics-port', '0', '--ttl', '60s');
   const [, metricsPort = '', port = ''] = await program.printedToStderr(
     /metrics at port (\d+)\n.*127\.0\.0\.1:(\d+)\n/,
@@ -68,6 +68,21 @@ test('the metrics port counts holders and responses, and serves no locks', async
   );
   expect((await send('POST /locks/remote?id=remote', metrics)).status).toBe(404);
   await send('DELETE /locks/counted/counted', { to: { program, port } });
+  const leading = 'leasehold_election_leading{leasehold_election="counted-leader"}';
+  await send('POST /elections/counted-leader?id=term', { to: { program, port } });
+  expect((await send('GET /metrics', metrics)).text).toContain(`${leading} 1\n`);
+  await send('DELETE /elections/counted-leader/term', { to: { program, port } });
+  await send('POST /jobs/counted-job?id=run&every=1h&atMost=10m', { to: { program, port } });
+  const headers = { 'leasehold-outcome': 'failed' };
+  await send('DELETE /jobs/counted-job/run', { to: { program, port }, headers });
+  await expect
+    .poll(async () => (await send('GET /metrics', metrics)).text.split('\n'))
+    .toEqual(
+      expect.arrayContaining([
+        `${leading} 0`,
+        'leasehold_job_run_seconds_count{leasehold_job="counted-job",leasehold_outcome="failed",error_type="failed"} 1',
+      ]),
+    );
   expect(await program.end()).toMatchObject({ code: 0 });
 });
 
