@@ -1,6 +1,7 @@
 import { pause, type Clock } from '../util/clock.ts';
 import type { LeaseholdError } from '../util/errors.ts';
 import type { Observer } from '../util/events.ts';
+import { certificateProblem } from '../kube/certificate-problem.ts';
 import type { Failure } from '../kube/outcome.ts';
 import { errorOf, isTemporary, retryAfterOf } from '../kube/status-error.ts';
 import { backoffDelay } from '../util/backoff.ts';
@@ -14,12 +15,8 @@ export type ShouldRetry = (outcome: Failure) => Promise<boolean>;
  */
 const UNAUTHORIZED_RETRY_MS = 5_000;
 const BACKOFF = { initialMs: 100, maxMs: 2_000 };
-/**
- * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. The error "certificate not yet
- * valid" is not in this list, because the clock of a new machine may still be wrong.
- */
-const PERMANENT_ERROR_CODE =
-  /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
+/** Node error codes that a retry cannot fix: the address is wrong, or belongs to another service. */
+const PERMANENT_ERROR_CODE = /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_)/;
 
 /**
  * Returns the retry policy for a client's first request. Retries are needed because a new Pod's network may become
@@ -59,5 +56,7 @@ function isPermanent(outcome: Failure): boolean {
   // belongs to another service. A 5xx may be a temporary error of the API server or of a proxy, so it is retried.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
+  // The clock of a new machine may still be wrong.
+  if (certificateProblem(outcome.error)) return code !== 'CERT_NOT_YET_VALID';
   return typeof code === 'string' && PERMANENT_ERROR_CODE.test(code);
 }

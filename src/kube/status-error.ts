@@ -1,6 +1,7 @@
 import { LeaseholdError, isLeaseholdError, textOf } from '../util/errors.ts';
 import { ResponseTooLargeError } from './transport/read-body.ts';
 import { isRedirect } from './transport/response.ts';
+import { certificateProblem } from './certificate-problem.ts';
 import { isQuotaConflict, rejectionCause } from './rejection.ts';
 import { guardReportsHeld, isTemporaryGuardDenial } from './principal.ts';
 import {
@@ -92,6 +93,8 @@ function explainUnknown({ error, status, sent, isOverloaded }: Unknown): string 
   if (status !== undefined) {
     return `unexpected response (${textOf(error)}); check the address of the API server, and any proxy in front of it`;
   }
+  const problem = certificateProblem(error);
+  if (problem) return `${problem.cause} (${textOf(error).trim()}); ${problem.remedy}`;
   const remedy = sent
     ? 'check its health and latency, and the network'
     : 'check its address and the network';

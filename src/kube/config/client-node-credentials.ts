@@ -12,6 +12,12 @@ import type { KubeConfigLike } from './kubeconfig-like.ts';
  */
 const POLL_INTERVAL_MS = 30_000;
 
+/** The exec plugins that replace the providers that kubectl and client-node 2 have dropped. */
+const REPLACEMENTS = new Map<unknown, string>([
+  ['gcp', 'the exec plugin gke-gcloud-auth-plugin'],
+  ['azure', 'the exec plugin kubelogin'],
+]);
+
 /**
  * Obtains the credentials of a context from the authenticators of a `KubeConfig`. Running its exec plugin with our code
  * would bypass the application's plugin policy and custom authenticators.
@@ -31,13 +37,27 @@ export function clientNodeCredentials(
       } catch (error) {
         throw configError(config.source, describeFailure(config, textOf(error).trim()), error);
       }
+      const authorization = authorizationOf(options);
+      const { authProvider, exec, certData, certFile } = config.user;
+      // client-node ignores a provider that it does not know, or that has no valid token. Requests would be anonymous.
+      const hasCredentials = Boolean(authorization ?? options.cert ?? certData ?? certFile);
+      if (!hasCredentials && (isFields(authProvider) || isFields(exec)))
+        throw configError(config.source, describeMissing(config));
       return {
-        authorization: authorizationOf(options),
+        authorization,
         certificate: { cert: options.cert, key: options.key },
         expiresAt: clock.wall() + POLL_INTERVAL_MS,
       };
     },
   };
+}
+
+function describeMissing({ user: { authProvider } }: KubeconfigContext): string {
+  if (!isFields(authProvider)) return 'exec plugin returned no credentials; log in again';
+  const { name } = authProvider;
+  if (name === 'oidc')
+    return 'auth-provider oidc has no valid id-token; run any kubectl command to renew it, or log in again';
+  return `auth-provider ${String(name)} returned no credentials; use ${REPLACEMENTS.get(name) ?? 'an exec plugin'}, as with kubectl`;
 }
 
 function describeFailure({ user }: KubeconfigContext, cause: string): string {

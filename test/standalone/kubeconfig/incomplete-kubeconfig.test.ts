@@ -1,5 +1,6 @@
 import { KubeConfig } from '@kubernetes/client-node';
 import { describe, expect, it, vi } from 'vitest';
+import { createAuthority, createClientCertificate } from '../../../harness/cluster/certificates.ts';
 import { inClusterAccess } from '../../../src/kube/config/in-cluster.ts';
 import { readKubeconfig } from '../../../src/kube/config/kubeconfig-file.ts';
 import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
@@ -51,6 +52,15 @@ describe('a KubeConfig', () => {
     ).toBe('Bearer old');
   });
 
+  it.each([
+    ['auth-provider gcp', { authProvider: { name: 'gcp', config: {} } }],
+    ['exec plugin', { exec: { command: process.execPath, args: ['-p', '\'{"status":{}}\''] } }],
+  ])('is rejected if its %s returns no credentials', async (source, user) => {
+    await expect(authorizationOf(configWith({ users: [{ name: 'u', ...user }] }))).rejects.toEqual(
+      failure('CONFIGURATION', `${source} returned no credentials`),
+    );
+  });
+
   it('reports why its auth-provider has failed', async () => {
     const config = configWith({
       users: [{ name: 'u', authProvider: { name: 'custom' } }],
@@ -87,13 +97,28 @@ describe('a kubeconfig file', () => {
   });
 
   it.each([
-    ['gcp', /auth-provider gcp is not supported; use the exec plugin gke-gcloud-auth-plugin/],
-    ['azure', /auth-provider azure is not supported; use the exec plugin kubelogin/],
+    [
+      'gcp',
+      /auth-provider gcp returned no credentials; use the exec plugin gke-gcloud-auth-plugin/,
+    ],
+    ['azure', /auth-provider azure returned no credentials; use the exec plugin kubelogin/],
+    ['openstack', /auth-provider openstack returned no credentials; use an exec plugin/],
+    ['oidc', /auth-provider oidc has no valid id-token/],
   ])('with the auth-provider %s is rejected', async (name, message) => {
     const user = { 'auth-provider': { name, config: { 'access-token': 't' } } };
     await expect(authorizationOf(fileWith({ name: 'u', user }))).rejects.toEqual(
       failure('CONFIGURATION', message),
     );
+  });
+
+  it('may have a client certificate beside an auth-provider that returns nothing', async () => {
+    const { certificate, key } = await createClientCertificate(await createAuthority(), 'mia', []);
+    const user = {
+      'auth-provider': { name: 'oidc', config: {} },
+      'client-certificate-data': btoa(certificate),
+      'client-key-data': btoa(key),
+    };
+    expect(await authorizationOf(fileWith({ name: 'u', user }))).toBeUndefined();
   });
 
   it('without users says so if --user names one', () => {

@@ -1,5 +1,5 @@
 import { createServer } from 'node:https';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   createAuthority,
   createServingCertificate,
@@ -18,7 +18,7 @@ function idToken(year: number): string {
 }
 
 /** Starts an issuer that records requests, and writes a kubeconfig with this token and a refresh token. */
-async function loggedIn(token: string) {
+async function loggedIn(token: string, refreshToken = 'refresh') {
   const files = filesForTest();
   const authority = await createAuthority();
   const { certificate: cert, key } = await createServingCertificate(authority);
@@ -32,7 +32,7 @@ async function loggedIn(token: string) {
     const config = {
       'client-id': 'kubernetes',
       'id-token': current,
-      'refresh-token': 'refresh',
+      'refresh-token': refreshToken,
       'idp-issuer-url': url,
       'idp-certificate-authority': files.write('ca', authority.certificate),
     };
@@ -49,6 +49,16 @@ describe('the auth-provider oidc', () => {
     expect(await access.authorization(false)).toBe(`Bearer ${idToken(2200)}`);
     store(idToken(2201));
     expect(await access.authorization(true)).toBe(`Bearer ${idToken(2201)}`);
+  });
+
+  it('fails when the id-token expires without a refresh-token, and then uses a new login', async () => {
+    const { choice, store } = await loggedIn(idToken(2200), '');
+    const access = await kubeconfigAccess(choice, { ...clock, wall: () => Date.now() });
+    vi.setSystemTime(Date.UTC(2200, 1));
+    onTestFinished(() => void vi.useRealTimers());
+    await expect(access.authorization(false)).rejects.toThrow('oidc has no valid id-token');
+    store(idToken(2201));
+    expect(await access.authorization(false)).toBe(`Bearer ${idToken(2201)}`);
   });
 
   // If an update of client-node makes this test fail, check the limitation in docs/reference/client.md.

@@ -1,7 +1,9 @@
+import { textOf } from '../../../util/errors.ts';
 import { identityOf, podClaims } from '../../../client/identity.ts';
 import { tokenProblem } from '../../../client/token-problems.ts';
 import { BUILD, buildText } from '../../../client/build-info.ts';
 import { MIN_NODE_VERSION } from '../../../client/version.ts';
+import { certificateProblem } from '../../../kube/certificate-problem.ts';
 import type { Cluster } from '../../../kube/cluster.ts';
 import { isMissing, type Done, type Refused, type Unknown } from '../../../kube/outcome.ts';
 import { errorOf, needsLogin } from '../../../kube/status-error.ts';
@@ -43,6 +45,11 @@ export async function probeServer({ transport, access }: Cluster): Promise<Versi
     // The server is reachable, but denies access to its version.
     const response: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
     return { response, sentAt, receivedAt };
+  }
+  const problem = certificateProblem(outcome.error);
+  if (problem) {
+    const message = `cannot reach ${access.server}: ${problem.cause} (${textOf(outcome.error).trim()})`;
+    return { check: 'reachable', level: 'bad', message, remedy: problem.remedy };
   }
   return {
     check: 'reachable',
