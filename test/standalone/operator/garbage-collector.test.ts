@@ -127,6 +127,32 @@ describe('the garbage collector', () => {
     expect(world.lease('invoices')?.spec?.holderIdentity).toBe(name);
   });
 
+  it("counts a lock-delay again that was raised after its cache last saw a missing session's entry", async () => {
+    const { requests } = world.leader();
+    const holder = await world.podWith('left');
+    const { metadata, spec } = world.lease('left') ?? {};
+    const [key = '', entry = ''] =
+      Object.entries(metadata?.annotations ?? {}).find(([name]) => name.startsWith('holder.')) ??
+      [];
+    world.crash(holder);
+    await world.deleteLease(spec?.holderIdentity ?? '');
+    let isRaised = false;
+    intercept(requests, async (request, send) => {
+      if (!isRaised && request.method === 'GET' && request.path.endsWith('/left')) {
+        await world.patchLease('left', {
+          metadata: { annotations: { [key]: `${entry} delay=600` } },
+        });
+        isRaised = true;
+      }
+      return send();
+    });
+    await world.time.runUntil(() => isRaised, 3 * SWEEP_MS, 'the read before the removal');
+    await world.time.advance(SOON_MS);
+    expect(world.lease('left')).toBeDefined();
+    await world.time.advance(4 * SWEEP_MS);
+    expect(world.lease('left')).toBeUndefined();
+  });
+
   it('treats a session as missing only after a GET returns 404, not when a LIST omits it', async () => {
     const { requests } = world.leader();
     const holder = await world.podWith('left');

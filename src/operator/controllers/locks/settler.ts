@@ -61,8 +61,8 @@ interface SettleRun {
 export class Settler {
   readonly #context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>;
   readonly #dead = new Map<string, Death>();
-  /** Entries whose session has been missing for a full TTL. */
-  readonly #orphaned = new Set<string>();
+  /** Entries whose session has been missing for a full TTL, and the lock delay that has passed too, in milliseconds. */
+  readonly #orphaned = new Map<string, number>();
   readonly #settling = new Map<string, SettleRun>();
 
   constructor(context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>) {
@@ -177,10 +177,10 @@ export class Settler {
    * @returns whether the lock was settled
    */
   async drop(lock: CachedLock, attempts: readonly string[]): Promise<boolean> {
-    const keys = attempts.map((id) => entryKey(lock, id));
-    for (const key of keys) this.#orphaned.add(key);
+    const entries = [...lock.holders, ...lock.queue].filter(({ id }) => attempts.includes(id));
+    for (const entry of entries) this.#orphaned.set(entryKey(lock, entry.id), lockDelayOf(entry));
     const isSettled = await this.settle(lock);
-    for (const key of keys) this.#orphaned.delete(key);
+    for (const { id } of entries) this.#orphaned.delete(entryKey(lock, id));
     return isSettled;
   }
 
@@ -230,7 +230,9 @@ export class Settler {
   #shouldRemove(lock: CachedLock, entry: Entry): boolean {
     // Never remove an entry that a newer version of leasehold wrote in a newer format.
     if (entry.version > FORMAT_VERSION) return false;
-    if (this.#orphaned.has(entryKey(lock, entry.id))) return true;
+    // A stale cache may have shown a shorter delay than the entry has now.
+    const countedMs = this.#orphaned.get(entryKey(lock, entry.id));
+    if (countedMs !== undefined && countedMs >= lockDelayOf(entry)) return true;
     const death = this.#deathOf(lock.namespace, entry);
     // Remove a waiter (only waiters have `seen`) as soon as its session is about to be revoked. Remove a holder only
     // after the revocation and the lock delay.
