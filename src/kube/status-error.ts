@@ -18,6 +18,13 @@ const UNKNOWN_DENIAL =
 
 const passing = new WeakSet<object>();
 const temporary = new WeakSet<object>();
+const retryDelays = new WeakMap<object, number>();
+
+/** Returns {@link retryAfterOf} for the request that has caused the error, directly or through other errors. */
+export function retryAfterOfError(error: unknown): number {
+  if (!isLeaseholdError(error)) return 0;
+  return retryDelays.get(error) ?? retryAfterOfError(error.cause);
+}
 
 /** Whether the error is one that a waiting call retries: an outage, throttling, or an API server that is starting. */
 export function isTemporaryError(error: unknown): boolean {
@@ -54,10 +61,13 @@ export function errorOf(
     const error = rejectionError(outcome, action, permission);
     if (outcome.mayPass || rejectionCause(outcome).kind === 'admission') passing.add(error);
     if (outcome.mayPass || isTemporary(outcome)) temporary.add(error);
+    retryDelays.set(error, retryAfterOf(outcome));
     return error;
   }
   const message = `cannot ${action}: ${explainUnknown(outcome)}`;
-  return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
+  const error = new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
+  retryDelays.set(error, retryAfterOf(outcome));
+  return error;
 }
 
 /**

@@ -13,7 +13,7 @@ import type { Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { ABORTABLE, IMMEDIATE, UNLIMITED, Urgency } from '../kube/transport/urgency.ts';
-import { errorOf, retryAfterOf } from '../kube/status-error.ts';
+import { errorOf } from '../kube/status-error.ts';
 import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes, type Attempt } from './session.ts';
 import { SessionCreation } from './session-creation.ts';
@@ -48,15 +48,10 @@ export interface SessionOptions {
 
 interface CallerOptions {
   readonly failsFast?: boolean;
-  /** Whether the caller repeats a failed try at once. Such callers in all processes should return together after an outage. */
-  readonly isPolling?: boolean;
   /** A caller that states none is due at once, as a try or a job is. */
   readonly urgency?: Urgency;
 }
 
-/** The longest backoff of a CREATE within `POLLING_MS` after the call of a polling caller. */
-const POLLED_RETRY_MS = 250;
-const POLLING_MS = 10_000;
 /** How long `close()` waits for a pending CREATE. */
 const CREATE_GRACE_MS = 3_000;
 /**
@@ -100,7 +95,6 @@ export class Sessions {
   readonly #drained = new AbortController();
   /** Aborts when the process starts to shut down, and at the latest at `close()`. */
   readonly #shuttingDown = new AbortController();
-  #polledAt = -Infinity;
   #keepers = 0;
   #isWatched: boolean;
   #keepProcessAlive: Promise<void> | undefined;
@@ -129,7 +123,6 @@ export class Sessions {
     if (session?.open) return session;
     if (session) this.#retire(session);
     this.#current = undefined;
-    if (options.isPolling) this.#polledAt = this.#deps.clock.now();
     const caller = { ...Promise.withResolvers<Session>(), ...options };
     this.#callers.add(caller);
     this.#starting ??= inBackground(this.#deps.clock, () =>
@@ -298,9 +291,7 @@ export class Sessions {
       }
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
-      const isPolled = clock.now() < this.#polledAt + POLLING_MS;
-      const maxDelay = isPolled ? Math.max(POLLED_RETRY_MS, retryAfterOf(confirmed)) : Infinity;
-      const delay = Math.min(retryPolicy.onFailure(confirmed, 'create'), maxDelay);
+      const delay = retryPolicy.onFailure(confirmed, 'create');
       for (const { failsFast, reject } of this.#callers) {
         if (failsFast) reject(errorOf(confirmed, `create ${what}`));
       }

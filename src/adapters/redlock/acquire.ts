@@ -3,13 +3,15 @@ import { isTemporaryError } from '../../kube/status-error.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
 import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import type { Obstacle } from '../../primitives/lock/expiring/overdue-holders.ts';
+import type { RetryQueue } from '../../primitives/lock/expiring/retry-queue.ts';
 import { pause } from '../../util/clock.ts';
 import { isError, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
-import { confirmEnd, endMetadata, type StatedEnd } from './stated-end.ts';
+import { confirmEnd, endMetadata, firstEnd, type StatedEnd } from './stated-end.ts';
 
 /** How long a call waits for the API server, beyond its retries. A Redis client queues its commands too. */
 const MAX_OUTAGE_MS = 60_000;
-const RETRY_MS = 250;
+/** Prevents a busy loop if a try cannot remove a holder that has been proven dead. */
+const OVERDUE_RETRY_MS = 250;
 /** A slower read suggests that the retries have passed in a stall of the API server. */
 const STALL_MS = 1_000;
 
@@ -21,60 +23,128 @@ const STALL_MS = 1_000;
  * @returns undefined if a holder has one of the locks
  * @throws LeaseholdError for any other failure
  */
-export async function acquireUnlessHeld(
+export function acquireUnlessHeld(
   client: Leasehold,
   locks: LockAll,
   timeout: number,
   end: StatedEnd,
 ): Promise<HeldAll | undefined> {
-  const { clock } = client;
-  const { overdueHolders } = client.expiringLocks;
-  const alive = new Set<string>();
-  let deadline = clock.now() + timeout + MAX_OUTAGE_MS;
-  let wasOverdue = false;
-  for (;;) {
-    try {
-      const found = await attempt(client, locks, timeout, end, alive);
-      if (found === 'holder') return undefined;
-      if (typeof found === 'object') return found;
-      if (clock.now() >= deadline) throw timedOut(found);
-      if (found === 'none') continue;
-      // A death takes a TTL to prove, which may be longer than an outage is tolerated.
-      if (wasOverdue) await pause(clock, RETRY_MS);
-      else deadline += client.ttlMs;
-      wasOverdue = true;
-      const waits = locks.names.map((name) => overdueHolders.wait(name, deadline));
-      for (const id of (await Promise.all(waits)).flat()) alive.add(id);
-    } catch (error) {
-      if (!isTransient(error) || clock.now() >= deadline) throw error;
-      await pause(clock, RETRY_MS);
-    }
-  }
+  return new AcquireCall(client, locks, timeout, end).run();
 }
 
-/** Uses the call's own retries, and then finds out why they have failed. */
-async function attempt(
-  client: Leasehold,
-  locks: LockAll,
-  timeout: number,
-  end: StatedEnd,
-  alive: ReadonlySet<string>,
-): Promise<HeldAll | Obstacle> {
-  const { clock } = client;
-  const { overdueHolders } = client.expiringLocks;
-  const options = { metadata: endMetadata(client, end) };
-  const held = await (timeout === 0
-    ? locks.tryAcquire(options)
-    : locks.acquire({ ...options, timeout }).catch(unlessTimedOut));
-  if (held) return (await confirmEnd(client, held, end)) ? held : 'none';
-  if (timeout === 0 && locks.names.some((name) => overdueHolders.isHeldHere(name))) return 'holder';
-  const sentAt = clock.now();
-  const found = await Promise.all(locks.names.map((name) => overdueHolders.obstacle(name, alive)));
-  if (found.includes('holder'))
-    return timeout > 0 && clock.now() - sentAt > STALL_MS ? 'none' : 'holder';
-  if (found.includes('overdue holder')) return 'overdue holder';
-  // The holder that has refused a single try has finished since. Another try could repeat its work.
-  return timeout === 0 ? 'holder' : 'none';
+class AcquireCall {
+  readonly #client: Leasehold;
+  readonly #locks: LockAll;
+  readonly #timeout: number;
+  readonly #end: StatedEnd;
+  /** The ids of overdue entries whose sessions were renewed during this call. */
+  readonly #alive = new Set<string>();
+  #deadline: number;
+  #wasOverdue = false;
+  #isInOutage = false;
+  #retries: RetryQueue | undefined;
+
+  constructor(client: Leasehold, locks: LockAll, timeout: number, end: StatedEnd) {
+    this.#client = client;
+    this.#locks = locks;
+    this.#timeout = timeout;
+    this.#end = end;
+    this.#deadline = client.clock.now() + timeout + MAX_OUTAGE_MS;
+  }
+
+  async run(): Promise<HeldAll | undefined> {
+    try {
+      for (;;) {
+        const found = await this.#attempt().catch((error: unknown) => this.#backOff(error));
+        if (found === 'holder') return undefined;
+        if (typeof found === 'object') return found;
+        if (found === undefined) continue;
+        if (this.#isPastDeadline) throw timedOut(found);
+        if (found === 'overdue holder') await this.#waitForOverdueHolders();
+      }
+    } finally {
+      this.#retries?.leave();
+    }
+  }
+
+  get #isPastDeadline(): boolean {
+    return this.#client.clock.now() >= this.#deadline;
+  }
+
+  /** Uses the call's own retries, and then finds out why they have failed. */
+  async #attempt(): Promise<HeldAll | Obstacle> {
+    const held = await this.#acquire();
+    const found = held ? await this.#confirm(held) : await this.#findObstacle();
+    this.#endOutage();
+    return found;
+  }
+
+  async #acquire(): Promise<HeldAll | undefined> {
+    const timeout = this.#timeout;
+    const metadata = endMetadata(this.#client, firstEnd(this.#client, this.#end));
+    // Each wait would start with the shortest backoff, so only tries are sent until the API server responds.
+    if (timeout === 0 || this.#isInOutage) {
+      const held = await this.#locks.tryAcquire({ metadata });
+      if (held || timeout === 0) return held;
+      this.#endOutage();
+    }
+    return this.#locks.acquire({ metadata, timeout }).catch(unlessTimedOut);
+  }
+
+  async #confirm(held: HeldAll): Promise<HeldAll | 'none'> {
+    const { expiringLocks } = this.#client;
+    try {
+      if (await confirmEnd(this.#client, held, this.#end)) return held;
+    } catch (error) {
+      void expiringLocks.discard(held, this.#deadline);
+      throw error;
+    }
+    // The next attempt would mistake a remaining entry for a holder.
+    await expiringLocks.discard(held, this.#deadline);
+    return 'none';
+  }
+
+  async #findObstacle(): Promise<Obstacle> {
+    const { clock } = this.#client;
+    const { overdueHolders } = this.#client.expiringLocks;
+    const { names } = this.#locks;
+    const isSingleTry = this.#timeout === 0;
+    if (isSingleTry && names.some((name) => overdueHolders.isHeldHere(name))) return 'holder';
+    const sentAt = clock.now();
+    const found = await Promise.all(
+      names.map((name) => overdueHolders.obstacle(name, this.#alive)),
+    );
+    if (found.includes('holder'))
+      return !isSingleTry && clock.now() - sentAt > STALL_MS ? 'none' : 'holder';
+    if (found.includes('overdue holder')) return 'overdue holder';
+    // The holder that has refused a single try has finished since. Another try could repeat its work.
+    return isSingleTry ? 'holder' : 'none';
+  }
+
+  async #waitForOverdueHolders(): Promise<void> {
+    const { clock, expiringLocks, ttlMs } = this.#client;
+    // A death takes a TTL to prove, which may be longer than an outage is tolerated.
+    if (this.#wasOverdue) await pause(clock, OVERDUE_RETRY_MS);
+    else this.#deadline += ttlMs;
+    this.#wasOverdue = true;
+    const waits = this.#locks.names.map((name) =>
+      expiringLocks.overdueHolders.wait(name, this.#deadline),
+    );
+    for (const id of (await Promise.all(waits)).flat()) this.#alive.add(id);
+  }
+
+  /** Rethrows the error if it is permanent, or if it lasts until the deadline. */
+  async #backOff(error: unknown): Promise<undefined> {
+    if (!isTransient(error) || this.#isPastDeadline) throw error;
+    this.#isInOutage = true;
+    this.#retries ??= this.#client.expiringLocks.joinRetryQueue(this.#locks);
+    if (!(await this.#retries.waitForTurn(error, this.#deadline))) throw error;
+  }
+
+  #endOutage(): void {
+    if (this.#isInOutage) this.#retries?.reset();
+    this.#isInOutage = false;
+  }
 }
 
 /** Rethrows the error, unless it is a timeout that no failed request has caused. */

@@ -1,9 +1,8 @@
 /** Keeps the end of a lock's duration in its entries, where other processes read it; see `protocol/expiry.ts`. */
 import type { Leasehold } from '../../client/leasehold.ts';
 import type { HeldAll } from '../../primitives/hold/held-all.ts';
-import type { ExpiringEntry } from '../../primitives/lock/expiring/expiring-entry.ts';
 import { MAX_LOCK_DELAY } from '../../protocol/entry.ts';
-import { expiryMetadata, TOLERANCE_MS } from '../../protocol/expiry.ts';
+import { expiryMetadata } from '../../protocol/expiry.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
 
 /** A longer duration would not be a valid date. */
@@ -30,30 +29,37 @@ export function endOfRoutine(duration: number): StatedEnd {
   return { duration: Math.min(Math.max(duration, MIN_ROUTINE_MS), MAX_DURATION_MS) };
 }
 
+/**
+ * The end with which an entry begins. Its caller may die before it learns of the grant, so the entry must not outlast
+ * a session.
+ */
+export function firstEnd({ ttlMs }: Leasehold, end: StatedEnd): StatedEnd {
+  return end.lockDelay === undefined ? end : endOfLock(Math.min(end.duration, ttlMs));
+}
+
 export function endMetadata(client: Leasehold, { duration, lockDelay = 0 }: StatedEnd): Metadata {
   return expiryMetadata({ endsAt: client.expiringLocks.serverNow() + duration, lockDelay });
 }
 
 /**
- * Corrects the end that was stated before the wait for the locks, if the holder will rely on it. Releases the locks
- * and resolves with false if they were lost meanwhile, or the client is closing.
+ * Replaces the {@link firstEnd} by the real one, if the holder will rely on it. Resolves with false if the locks were
+ * lost meanwhile, or the client is closing.
+ *
+ * @throws LeaseholdError if the API server rejects the write permanently
  */
 export async function confirmEnd(
   client: Leasehold,
   held: HeldAll,
   end: StatedEnd,
 ): Promise<boolean> {
-  const isRight = ({ leftMs }: ExpiringEntry): boolean =>
-    Math.abs(leftMs - end.duration) <= TOLERANCE_MS;
+  const { duration, lockDelay } = end;
   const entries = client.expiringLocks.entriesOf(held);
-  if (end.lockDelay === undefined || entries.every(isRight)) return true;
-  let isStored = false;
-  try {
-    isStored = (await storeEnd(client, held, end)) && !held.signal.aborted;
-    return isStored;
-  } finally {
-    if (!isStored) void held.release();
-  }
+  const isRight =
+    lockDelay === undefined || entries.every((one) => one.states(duration, lockDelay));
+  const isStored = isRight || ((await storeEnd(client, held, end)) && !held.signal.aborted);
+  if (!isStored || !held.valid) return false;
+  for (const entry of entries) entry.markReliedOn();
+  return true;
 }
 
 /**

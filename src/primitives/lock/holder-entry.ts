@@ -16,6 +16,7 @@ import { downgrade, writeData } from './own-entry.ts';
 import { ProcessHold, type LossReport } from '../hold/process-hold.ts';
 import type { Rejoin } from './join/rejoin.ts';
 import { release } from './release.ts';
+import { removeUnusedEntry } from './stale-entries.ts';
 
 /**
  * The delay before a copy of the lock's Lease is sent to the supervisor (the parent process). No copy is sent if the
@@ -115,9 +116,11 @@ export class HolderEntry extends ProcessHold {
   }
 
   get takeoverAt(): number {
-    const { state, session } = this.#grant.attempt;
+    const { state, session, extendedLockDelay } = this.#grant.attempt;
     if (state === 'gone' || state === 'void') return -Infinity;
-    return session.takeoverAt + (this.#target.spec.lockDelay ?? 0) * 1_000;
+    return (
+      session.takeoverAt + Math.max(this.#target.spec.lockDelay ?? 0, extendedLockDelay) * 1_000
+    );
   }
 
   /**
@@ -245,6 +248,11 @@ export class HolderEntry extends ProcessHold {
     const { attempt } = this.#grant;
     const isLeft = attempt.state === 'leaving' && attempt.session.isDeleted;
     if (isLeft && !this.#target.spec.lockDelay) await release(this.#target, attempt);
+  }
+
+  /** Removes an ended entry without its lock-delay. Call this only if no caller has ever relied on the entry. */
+  removeUnused(stop: AbortSignal): Promise<void> {
+    return removeUnusedEntry(this.#target, this.#grant.attempt, stop);
   }
 
   /** Converts an exclusive entry to a shared one; see {@link downgrade}. Resolves with false if the entry was lost. */

@@ -53,7 +53,7 @@ export async function removeStaleEntry(
   attempt: Attempt,
   stop: AbortSignal,
 ): Promise<void> {
-  const { context, spec, name } = target;
+  const { context, spec } = target;
   const delay = 2 * attempt.session.ttl + Math.max(spec.lockDelay ?? 0, attempt.extendedLockDelay);
   // A session lists a limited number of abandoned attempts. Ending their waits with it bounds the timers too.
   const { signal, unlink } = linked([
@@ -62,6 +62,16 @@ export async function removeStaleEntry(
   ]);
   await pause(context.deps.clock, delay * 1_000, signal);
   unlink();
+  await removeUnusedEntry(target, attempt, stop);
+}
+
+/** Removes an entry on which no work relies, if it may remain. Retries until `stop` aborts, also without a session. */
+export async function removeUnusedEntry(
+  target: LockTarget,
+  attempt: Attempt,
+  stop: AbortSignal,
+): Promise<void> {
+  const { context, name } = target;
   if (!mayRemain(attempt) || stop.aborted) return;
   // The live session lists this attempt as abandoned. Other processes therefore already treat the entry as dead, so it
   // need not be removed.

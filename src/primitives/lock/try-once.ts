@@ -36,8 +36,7 @@ export async function tryOnce(
   data: string | undefined,
   onAttempt: (attempt: Attempt) => void,
 ): Promise<Grant | undefined> {
-  const isPolling = target.spec.callerRecovers ?? false;
-  const session = await target.context.sessions.current(signal, { failsFast: true, isPolling });
+  const session = await target.context.sessions.current(signal, { failsFast: true });
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
   onAttempt(attempt);

@@ -20,6 +20,7 @@ export class ExpiringEntry {
   /** Undefined while a write may still change it. */
   #stored: Expiry | undefined;
   #lastWrite: Promise<unknown> = Promise.resolve();
+  #wasReliedOn = false;
 
   constructor(context: LockContext, entry: HolderEntry) {
     this.#context = context;
@@ -35,6 +36,12 @@ export class ExpiringEntry {
   /** Whether the holder may rely on the stored end for this long from now. */
   covers(durationMs: number): boolean {
     return this.leftMs + TOLERANCE_MS >= durationMs;
+  }
+
+  /** Whether the stored end is `durationMs` from now, and has at least this lock-delay. */
+  states(durationMs: number, lockDelay: number): boolean {
+    const hasDelay = (this.#stored?.lockDelay ?? 0) >= lockDelay;
+    return hasDelay && Math.abs(this.leftMs - durationMs) <= TOLERANCE_MS;
   }
 
   /**
@@ -54,6 +61,19 @@ export class ExpiringEntry {
     const isStored = await write;
     if (isStored && this.#lastWrite === ended) this.#stored = expiry;
     return isStored;
+  }
+
+  /** Call this before a caller gets the lock, in the same turn as the check that the lock is valid. */
+  markReliedOn(): void {
+    this.#wasReliedOn = true;
+  }
+
+  /**
+   * Removes the entry of a lost session, unless a caller has relied on it. A write without a response may have stored a
+   * distant end, until which others would wait.
+   */
+  async removeIfUnused(stop: AbortSignal): Promise<void> {
+    if (!this.#wasReliedOn) await this.#entry.removeUnused(stop);
   }
 
   /** See {@link HolderEntry.outliveClient}. */
