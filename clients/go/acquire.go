@@ -38,7 +38,8 @@ type claim struct {
 	// A request that does not wait can take this long if the holder seems dead.
 	lockDelay time.Duration
 	// A job takes no wait, and records an outcome when it is released.
-	isJob bool
+	isJob  bool
+	isTerm bool
 }
 
 func (c *claim) setDuration(option string, d time.Duration) {
@@ -112,6 +113,10 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 		return nil, err
 	}
 	hold := &Hold{client: c, claim: claim, path: path, granted: granted}
+	hold.enclosingTerm, _ = ctx.Value(termKey{}).(*Hold)
+	if claim.isTerm {
+		ctx = context.WithValue(ctx, termKey{}, hold)
+	}
 	hold.start(context.WithValue(ctx, key, hold), granted.deadline(sentAt))
 	if observer, ok := c.sender.RoundTripper.(holdObserver); ok {
 		observer.ObserveHold(id, func() { _ = hold.poll(0, responseGrace) })
@@ -161,8 +166,7 @@ func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentA
 		sentAt = time.Now()
 		post := call{method: http.MethodPost, path: claim.path + "?" + claim.query.Encode(), processID: processID}
 		err = c.sendVia(ctx, c.sender, post, timeout, &granted)
-		var rejection *Error
-		if !errors.As(err, &rejection) || rejection.Status >= http.StatusInternalServerError {
+		if rejection, ok := errors.AsType[*Error](err); !ok || rejection.Status >= http.StatusInternalServerError {
 			mayHold = true
 		}
 		// Even a request that does not wait is repeated once, in case its response was lost.

@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -29,8 +30,12 @@ func (c *Client) Election(name string) *Election {
 // permission, and logs the cause.
 //
 // The context of lead is cancelled when the leadership is lost or the leader is
-// asked to resign. Run then campaigns again, once lead has returned. If lead
-// returns for another reason, Run resigns and returns the error of lead.
+// asked to resign. Run then campaigns again, once lead has returned. It also does so
+// if lead returns because it has lost a lock. If lead returns for another reason, Run
+// resigns and returns the error of lead.
+//
+// The next leader starts a crash delay after lead has returned, so that cancelled
+// requests can end. If lead has none left, it can end with [Hold.Release] instead.
 //
 // lead must block until its context is cancelled. If it returns nil before that, Run
 // returns [ErrLeaderReturned]. If lead has never used its context, it may have left
@@ -51,6 +56,9 @@ func (e *Election) Run(ctx context.Context, lead func(context.Context, *Hold) er
 // RunOnce is like Run, but returns after one term, which lead may end by returning.
 // It returns the error of lead, joined with [ErrLost] if the leadership was lost. It
 // also returns if the sidecar lacks a permission.
+//
+// RunOnce can return [ErrLeaderStuck], too. For work that must finish, such as a
+// migration, use [Locker.Run], which waits for it.
 func (e *Election) RunOnce(ctx context.Context, lead func(context.Context, *Hold) error) error {
 	_, err := e.term(ctx, lead, false, http.StatusTooManyRequests)
 	return err
@@ -62,9 +70,8 @@ func (e *Election) Status(ctx context.Context) (Status, error) { return e.client
 // campaign waits for a term, and backs off after responses with these statuses.
 func (e *Election) campaign(ctx context.Context, retried []int) (*Hold, error) {
 	for backoff := time.Second; ; backoff = min(2*backoff, maxCampaignBackoff) {
-		hold, err := e.client.acquire(ctx, claim{path: e.path, query: url.Values{}, wait: Forever})
-		var rejection *Error
-		if !errors.As(err, &rejection) || !slices.Contains(retried, rejection.Status) {
+		hold, err := e.client.acquire(ctx, claim{path: e.path, query: url.Values{}, wait: Forever, isTerm: true})
+		if rejection, ok := errors.AsType[*Error](err); !ok || !slices.Contains(retried, rejection.Status) {
 			return hold, err
 		}
 		e.client.warn("campaigning again in "+e.path, err)
@@ -102,13 +109,28 @@ func (e *Election) term(ctx context.Context, lead func(context.Context, *Hold) e
 			return err
 		}
 		wasEnded.Store(isClosed(hold.lost) || isClosed(hold.requested))
-		if mustLast && err == nil && isValid && !wasEnded.Load() {
+		if !mustLast || wasEnded.Load() {
+			return err
+		}
+		// An outage takes both a term and the leader's locks, and either loss can be noticed first.
+		if isLossOfLock(hold, err) {
+			wasEnded.Store(true)
+			err = cmp.Or(err, error(ErrLost))
+			e.client.warn("campaigning again in "+e.path+", because its leader has lost a lock", err)
+		} else if err == nil && isValid {
 			hold.abandoned.Store(!hold.observed.Load())
 			return ErrLeaderReturned
 		}
 		return err
 	})
 	return !isStuck && wasEnded.Load(), err
+}
+
+// isLossOfLock reports whether a leader has returned this result because it has lost a lock.
+// Work under a hold of Acquire sees only a cancellation, and does not return [ErrLost].
+func isLossOfLock(term *Hold, result error) bool {
+	isCancelled := errors.Is(result, context.Canceled) || result == nil && term.valid()
+	return errors.Is(result, ErrLost) || isCancelled && term.hasInnerLoss.Load()
 }
 
 // observedContext notes that the work can see the end of its term. A derived context counts, as it calls Done.
@@ -125,16 +147,6 @@ func (c observedContext) Done() <-chan struct{} {
 func (c observedContext) Err() error {
 	c.term.observed.Store(true)
 	return c.Context.Err()
-}
-
-// termKey finds the context of the enclosing term.
-type termKey struct{}
-
-func (c observedContext) Value(key any) any {
-	if key == (termKey{}) {
-		return c.Context
-	}
-	return c.Context.Value(key)
 }
 
 func isClosed(channel <-chan struct{}) bool {

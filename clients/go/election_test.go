@@ -3,7 +3,11 @@ package leasehold_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,6 +66,75 @@ func TestLeaderMayReturnOnceItIsToldToStop(t *testing.T) {
 		}))
 		if len(stops) > 0 || !canLead(t, fake.Client()) {
 			t.Errorf("%d terms are missing, or the last one was kept", len(stops))
+		}
+	})
+}
+
+func TestLostLockNeverEndsACandidacy(t *testing.T) {
+	test := func(name string, result func(lock *leasehold.Hold) error, wantTerms int) {
+		t.Run(name, func(t *testing.T) {
+			withFake(t, func(t *testing.T, fake *leaseholdtest.Fake, client *leasehold.Client) {
+				terms := 0
+				wantError(t, client.Election("a").Run(t.Context(), func(ctx context.Context, _ *leasehold.Hold) error {
+					if terms++; terms > 1 {
+						return errWork
+					}
+					lock, err := client.Lock("inner").Acquire(ctx)
+					if err != nil {
+						return err
+					}
+					defer lock.Release()
+					fake.Lose("inner")
+					return result(lock)
+				}), errWork)
+				if terms != wantTerms {
+					t.Errorf("got %d terms, want %d", terms, wantTerms)
+				}
+			})
+		})
+	}
+	test("ErrLost", (*leasehold.Hold).Release, 2)
+	test("a joined error", func(lock *leasehold.Hold) error {
+		return errors.Join(errWork, fmt.Errorf("a step: %w", lock.Release()))
+	}, 2)
+	test("the cancellation of the lock's context", func(lock *leasehold.Hold) error { return lock.Context().Err() }, 2)
+	test("nil", func(*leasehold.Hold) error { return nil }, 2)
+	test("an unrelated error still ends it", func(*leasehold.Hold) error { return errWork }, 1)
+}
+
+func TestCancellationWithoutALostLockEndsACandidacy(t *testing.T) {
+	withFake(t, func(t *testing.T, _ *leaseholdtest.Fake, client *leasehold.Client) {
+		wantError(t, client.Election("a").Run(t.Context(), func(ctx context.Context, _ *leasehold.Hold) error {
+			return client.Lock("inner").Run(ctx, func(context.Context, *leasehold.Hold) error { return context.Canceled })
+		}), context.Canceled)
+	})
+}
+
+func TestLossOfATermIsLoggedOnceAndDoesNotNameAtMost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		client, _ := leasehold.New(
+			leasehold.WithLogger(slog.New(slog.NewTextHandler(&log, nil))),
+			leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
+				switch r.Method {
+				case http.MethodGet:
+					return rejection(http.StatusServiceUnavailable), nil
+				case http.MethodPut:
+					return grantFor(r, 0), nil
+				}
+				return grantFor(r, 12), nil
+			})))
+		terms := 0
+		wantError(t, client.Election("a").Run(t.Context(), func(ctx context.Context, term *leasehold.Hold) error {
+			if terms++; terms > 1 {
+				return errWork
+			}
+			<-ctx.Done()
+			return term.Release()
+		}), errWork)
+		got := log.String()
+		if strings.Count(got, "\n") != 1 || !strings.Contains(got, "could not renew") || strings.Contains(got, "atMost") {
+			t.Errorf("got the log %s", got)
 		}
 	})
 }

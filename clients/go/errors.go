@@ -35,11 +35,12 @@ var (
 	ErrResignRequested = errors.New("leasehold: the leader is asked to resign")
 	// ErrLeaderReturned means that the function of [Election.Run] has returned nil while it led.
 	ErrLeaderReturned = errors.New("leasehold: the leader's function has returned while it leads: " +
-		"start the work, wait for ctx.Done(), and stop the work. For work that ends, use RunOnce")
+		"start the work, wait for ctx.Done(), and stop the work. For work that ends, use a lock")
 	// ErrLeaderStuck means that a leader's function still runs after the loss of its term.
 	// End the process, because the function works beside the next leader.
 	ErrLeaderStuck = errors.New("leasehold: the leader's function still runs after the loss of its term: " +
-		"end this process, and let the function return when its ctx is cancelled")
+		"end this process, and let the function return when its ctx is cancelled. " +
+		"For work that must finish, such as a migration, use a lock")
 )
 
 func (e *Error) Error() string { return "leasehold: " + e.Message }

@@ -72,11 +72,12 @@ func ExampleElection_Run() {
 	ctx, shutDown := context.WithCancel(context.Background())
 	defer shutDown()
 
-	err := client.Election("scheduler").Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error {
+	err := client.Election("scheduler").Run(ctx, func(ctx context.Context, term *leasehold.Hold) error {
 		fmt.Println("leading")
 		shutDown()
 		<-ctx.Done()
-		return nil
+		// No request is left, so the next leader need not wait for the crash delay.
+		return term.Release()
 	})
 	fmt.Println("resigned:", err)
 	// Output:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,8 @@ var (
 	errPanicked    = errors.New("the function panicked")
 	errNotRenewed  = errors.New("no renewal completed in time: this process or the sidecar was paused or overloaded")
 	errGoexit      = errors.New("its renewal goroutine has ended: the transport panicked or called runtime.Goexit")
-	errNotExtended = errors.New("it has reached atMost, or the sidecar could not renew it in the cluster: see the sidecar's log")
+	errNotExtended = errors.New("the sidecar could not renew it in the cluster: see the sidecar's log")
+	errAtMost      = fmt.Errorf("it has reached atMost, or %w", errNotExtended)
 )
 
 // Hold is a lock, a leadership or a run of a job that this process has. It is
@@ -36,6 +38,8 @@ type Hold struct {
 	claim   claim
 	path    string
 	granted grant
+	// enclosingTerm is the term from whose context this hold was acquired, or nil.
+	enclosingTerm *Hold
 
 	// work is the caller's context, which also ends with the hold.
 	work       context.Context
@@ -51,6 +55,8 @@ type Hold struct {
 	observed atomic.Bool
 	// abandoned is whether a leader's function has returned, and may have left its work running.
 	abandoned atomic.Bool
+	// hasInnerLoss is whether a hold that was acquired in this term has been lost.
+	hasInnerLoss atomic.Bool
 
 	mu        sync.Mutex
 	deadline  time.Time
@@ -123,12 +129,14 @@ func (h *Hold) ReleaseReason() string {
 // Release ends the hold. It returns [ErrLost] if the hold was lost before, and
 // otherwise nil. It can be called more than once.
 //
+// The hold passes on at once, also after a request to resign or in a shutdown. So call
+// Release only when no request of the work can still take effect.
+//
 // Release takes no context, because it must also work after a cancellation. If the
 // sidecar is unavailable, it gives up after 3 to 8 seconds, and the lock expires.
-func (h *Hold) Release() error { return h.release(nil) }
+func (h *Hold) Release() error { return h.release(nil, false) }
 
-// release reports how the work has ended. From that, the sidecar decides when the hold passes on.
-func (h *Hold) release(workErr error) error {
+func (h *Hold) release(workErr error, isCutShort bool) error {
 	h.mu.Lock()
 	if h.validLocked() {
 		h.endLocked(context.Canceled)
@@ -146,7 +154,7 @@ func (h *Hold) release(workErr error) error {
 			h.client.warn("lost "+h.claim.path, lossCause)
 		}
 		path := h.path + h.claim.releaseQuery(cmp.Or(workErr, lost))
-		request := call{method: http.MethodDelete, path: path, outcome: h.outcome(workErr, lost)}
+		request := call{method: http.MethodDelete, path: path, outcome: h.outcome(workErr, isCutShort || lost != nil)}
 		ctx := context.WithoutCancel(h.life)
 		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
 			err := h.send(ctx, request, time.Until(deadline)+responseGrace, nil)
@@ -162,31 +170,11 @@ func (h *Hold) release(workErr error) error {
 	return lost
 }
 
-func (h *Hold) outcome(workErr, lost error) string {
-	switch {
-	case h.abandoned.Load():
-		return "abandoned"
-	case lost != nil, workErr != nil && wasToldToStop(h.work):
-		return "interrupted"
-	case workErr != nil:
-		return "failed"
-	default:
-		return "done"
-	}
-}
-
-// wasToldToStop reports whether an enclosing hold was lost, or an enclosing term is ending. Any
-// other cancellation may be the timeout of a request, and a delay after each would stall a busy lock.
-func wasToldToStop(ctx context.Context) bool {
-	term, isNested := ctx.Value(termKey{}).(context.Context)
-	return errors.Is(context.Cause(ctx), ErrLost) || isNested && term.Err() != nil
-}
-
 // run calls work and releases the hold, also if work panics.
 func (h *Hold) run(work func() error) (err error) {
 	err = errPanicked
 	defer func() {
-		if lost := h.release(err); lost != nil && !errors.Is(err, ErrLost) {
+		if lost := h.release(err, h.isCutShort(err)); lost != nil && !errors.Is(err, ErrLost) {
 			err = errors.Join(err, lost)
 		}
 	}()
@@ -204,11 +192,15 @@ func (h *Hold) endLocked(cause error) {
 	if h.life.Err() != nil {
 		return
 	}
+	isLost := errors.Is(cause, ErrLost)
+	if isLost && h.enclosingTerm != nil {
+		h.enclosingTerm.hasInnerLoss.Store(true) // Before the cancellation lets the leader return.
+	}
 	h.cancelLife(cause)
 	h.cancelWork(cause)
 	h.expiry.Stop()
 	h.keepAlive.Stop()
-	if errors.Is(cause, ErrLost) {
+	if isLost {
 		close(h.lost)
 		h.endReservationLocked() // Release may never be called.
 	}
@@ -290,6 +282,9 @@ func (h *Hold) renew() error {
 	h.lossCause = nil
 	if response.HeldFor < minExtension.Seconds() {
 		h.lossCause = errNotExtended
+		if h.claim.query.Has("atMost") {
+			h.lossCause = errAtMost
+		}
 	}
 	return nil
 }

@@ -2,9 +2,15 @@ package leasehold_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/signal"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,38 +70,152 @@ func TestReleaseReportsHowTheWorkEnded(t *testing.T) {
 	}
 }
 
-func TestLockThatFailsIsInterruptedOnlyIfAnEnclosingHoldStopsIt(t *testing.T) {
-	test := func(isTerm bool, stop func(*leaseholdtest.Fake, func()), want string) {
+// outcomeRecorder is a transport that grants everything, and records the outcome of each release by its name.
+type outcomeRecorder struct {
+	outcomes   sync.Map
+	asksResign atomic.Bool
+}
+
+func (o *outcomeRecorder) client() *leasehold.Client {
+	client, _ := leasehold.New(quiet, leasehold.WithTransport(o))
+	return client
+}
+
+func (o *outcomeRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
+	switch r.Method {
+	case http.MethodDelete:
+		o.outcomes.Store(strings.Split(r.URL.Path, "/")[2], r.Header.Get("Leasehold-Outcome"))
+	case http.MethodGet:
+		if !o.asksResign.Swap(false) {
+			return nil, io.EOF
+		}
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"releaseRequested":""}`))}, nil
+	}
+	return grantFor(r, 600), nil
+}
+
+func (o *outcomeRecorder) want(t *testing.T, name, want string) {
+	t.Helper()
+	if got, _ := o.outcomes.Load(name); got != want {
+		t.Errorf("%s: got the outcome %q, want %q", name, got, want)
+	}
+}
+
+func TestInnerLockIsInterruptedOnlyIfAnEnclosingHoldStopsIt(t *testing.T) {
+	test := func(isTerm bool, stop func(*leaseholdtest.Fake, func()), result error, want string) {
 		withFake(t, func(t *testing.T, fake *leaseholdtest.Fake, client *leasehold.Client) {
-			var got string
-			inner, _ := leasehold.New(leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
-				got = r.Header.Get("Leasehold-Outcome")
-				return grantFor(r, 12), nil
-			})))
+			var recorder outcomeRecorder
+			name := fmt.Sprintf("in a term: %t, result: %v", isTerm, result)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			outer := func(ctx context.Context, _ *leasehold.Hold) error {
-				return inner.Lock("inner").Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error {
+				return recorder.client().Lock(name).Run(ctx, func(context.Context, *leasehold.Hold) error {
 					stop(fake, cancel)
 					synctest.Wait()
-					return errWork
+					return result
 				})
 			}
 			if isTerm {
-				wantError(t, client.Election("a").RunOnce(ctx, outer), errWork)
+				_ = client.Election("a").RunOnce(ctx, outer)
 			} else {
-				wantError(t, client.Lock("a").Run(ctx, outer), errWork)
+				_ = client.Lock("a").Run(ctx, outer)
 			}
-			if got != want {
-				t.Errorf("in a term: %t; got the outcome %q, want %q", isTerm, got, want)
-			}
+			recorder.want(t, name, want)
 		})
 	}
-	for isTerm, afterRequest := range map[bool]string{true: "interrupted", false: "failed"} {
-		test(isTerm, func(*leaseholdtest.Fake, func()) {}, "failed")
-		test(isTerm, func(fake *leaseholdtest.Fake, _ func()) { fake.Lose("a") }, "interrupted")
-		test(isTerm, func(fake *leaseholdtest.Fake, _ func()) { fake.RequestRelease("a", "") }, afterRequest)
-		test(isTerm, func(_ *leaseholdtest.Fake, cancel func()) { cancel() }, afterRequest)
+	for result, unstopped := range map[error]string{nil: "done", errWork: "failed"} {
+		for isTerm, afterRequest := range map[bool]string{true: "interrupted", false: unstopped} {
+			test(isTerm, func(*leaseholdtest.Fake, func()) {}, result, unstopped)
+			test(isTerm, func(fake *leaseholdtest.Fake, _ func()) { fake.Lose("a") }, result, "interrupted")
+			test(isTerm, func(fake *leaseholdtest.Fake, _ func()) { fake.RequestRelease("a", "") }, result, afterRequest)
+			test(isTerm, func(_ *leaseholdtest.Fake, cancel func()) { cancel() }, result, afterRequest)
+		}
+	}
+}
+
+func TestStoppedLeaderIsInterruptedUnlessItReleasesItsTerm(t *testing.T) {
+	for _, resigns := range []bool{false, true} {
+		for want, end := range map[string]work{
+			"interrupted": nothing,
+			"done":        func(_ context.Context, term *leasehold.Hold) error { return term.Release() },
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				var recorder outcomeRecorder
+				recorder.asksResign.Store(resigns)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				check(t, recorder.client().Election("a").RunOnce(ctx, func(ctx context.Context, term *leasehold.Hold) error {
+					<-ctx.Done()
+					return end(ctx, term)
+				}))
+				recorder.want(t, "a", want)
+			})
+		}
+	}
+}
+
+func TestFinalSaveOfALeaderIsNotCancelledAndIsDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var recorder outcomeRecorder
+		recorder.asksResign.Store(true)
+		client := recorder.client()
+		save := func(ctx context.Context, _ *leasehold.Hold) error {
+			time.Sleep(time.Second)
+			return ctx.Err()
+		}
+		check(t, client.Election("a").RunOnce(t.Context(), func(ctx context.Context, term *leasehold.Hold) error {
+			<-ctx.Done()
+			return errors.Join(
+				client.Lock("term.Context").Run(term.Context(), save),
+				client.Lock("WithoutCancel").Run(context.WithoutCancel(ctx), save))
+		}))
+		recorder.want(t, "term.Context", "done")
+		recorder.want(t, "WithoutCancel", "done")
+	})
+}
+
+func TestLockInTheContextOfATermIsInterruptedWhenTheCandidacyEnds(t *testing.T) {
+	var recorder outcomeRecorder
+	client := recorder.client()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	check(t, client.Election("a").Run(ctx, func(_ context.Context, term *leasehold.Hold) error {
+		return client.Lock("inner").Run(term.Context(), func(context.Context, *leasehold.Hold) error {
+			cancel()
+			return nil
+		})
+	}))
+	recorder.want(t, "inner", "interrupted")
+}
+
+func TestSignalInterruptsALockButNotAJobThatReturns(t *testing.T) {
+	// run cancels the work by a signal, through a derived context as in an HTTP server.
+	run := func(enter func(context.Context, work) error, result error) {
+		parent, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+		defer stop()
+		ctx, cancel := context.WithTimeout(parent, time.Hour)
+		defer cancel()
+		wantError(t, enter(ctx, func(ctx context.Context, _ *leasehold.Hold) error {
+			self, err := os.FindProcess(os.Getpid())
+			check(t, err)
+			check(t, self.Signal(os.Interrupt))
+			<-ctx.Done()
+			return result
+		}), result)
+	}
+	var recorder outcomeRecorder
+	client := recorder.client()
+	lock := func(ctx context.Context, w work) error { return client.Lock("lock").Run(ctx, w) }
+	job := func(ctx context.Context, w work) error {
+		_, err := client.Job("job", leasehold.Every(time.Hour), time.Hour).TryRun(ctx,
+			func(ctx context.Context, run *leasehold.JobRun) error { return w(ctx, run.Hold) })
+		return err
+	}
+	for result, ofJob := range map[error]string{nil: "done", errWork: "interrupted"} {
+		run(lock, result)
+		recorder.want(t, "lock", "interrupted")
+		run(job, result)
+		recorder.want(t, "job", ofJob)
 	}
 }
 

@@ -186,8 +186,8 @@ func (r *reserved) close() {
 
 // hasResponded reports whether a request that ended with err has left its connection open.
 func hasResponded(err error) bool {
-	var response *Error
-	return err == nil || (errors.As(err, &response) && response != ErrUnavailable)
+	response, ok := errors.AsType[*Error](err)
+	return err == nil || (ok && response != ErrUnavailable)
 }
 
 func (h *Hold) beginReservation() {

@@ -26,11 +26,24 @@ func rule(client *leasehold.Client, kind, name, work string) {
 	case "overrun":
 		atMost = 5 * time.Second
 		options = append(options, leasehold.WithAtMost(atMost))
+	case "cancel":
+		request, cancel := context.WithCancel(context.Background())
+		context.AfterFunc(ctx, cancel)
+		ctx = request
 	}
 	lock := client.Lock(name, options...)
+	inner := client.Lock(name+"-inner", leasehold.WithWait(time.Hour))
+	terms := 0
 	body := func(ctx context.Context, hold *leasehold.Hold) error {
 		fmt.Println("started", os.Getpid(), hold.Fence())
 		switch work {
+		case "quit":
+			hold.Valid()
+			return nil
+		case "lose-inner":
+			if terms++; terms == 1 {
+				return errors.Join(fmt.Errorf("a step: %w", lose(ctx, inner)), errors.New("the rollback has failed"))
+			}
 		case "return":
 			return nil
 		case "fail":
@@ -38,13 +51,23 @@ func rule(client *leasehold.Client, kind, name, work string) {
 		case "nest":
 			_, err := lock.Acquire(ctx)
 			return err
-		case "ignore", "overrun":
+		case "ignore", "ignore-once", "overrun":
 			time.Sleep(time.Hour)
 		}
 		<-ctx.Done()
 		fmt.Println("told")
-		if work == "linger" {
+		switch work {
+		case "drain", "inner":
+			return nil
+		case "release":
+			return hold.Release()
+		case "save":
+			return save(ctx, hold, inner)
+		case "linger":
 			bufio.NewScanner(os.Stdin).Scan()
+		case "clean-up":
+			bufio.NewScanner(os.Stdin).Scan()
+			fmt.Println("finished")
 		}
 		return ctx.Err()
 	}
@@ -54,27 +77,59 @@ func rule(client *leasehold.Client, kind, name, work string) {
 	case "lock":
 		err = lock.Run(ctx, body)
 	case "term":
-		err = client.Election(name).Run(ctx, body)
+		switch election := client.Election(name); work {
+		case "ignore-once":
+			err = election.RunOnce(ctx, body)
+		case "inner":
+			err = election.Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error { return inner.Run(ctx, body) })
+		default:
+			err = election.Run(ctx, body)
+		}
 	case "run":
 		_, err = client.Job(name, leasehold.Every(time.Second), atMost).TryRun(ctx,
 			func(ctx context.Context, run *leasehold.JobRun) error { return body(ctx, run.Hold) })
 	case "permit":
 		var callers sync.WaitGroup
 		for range 3 {
-			callers.Add(1)
-			go func() {
-				defer callers.Done()
+			callers.Go(func() {
 				for range 10 {
 					_ = client.Semaphore(name, 1).Run(ctx, body)
 				}
-			}()
+			})
 		}
 		callers.Wait()
 	}
-	if work == "return" {
+	if work == "return" || work == "quit" {
 		log.Print(err)
 		<-ctx.Done()
 	} else if err != nil {
 		log.Fatal(err)
 	}
+}
+
+func lose(ctx context.Context, lock *leasehold.Locker) error {
+	return lock.Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}, leasehold.WithAtMost(time.Second))
+}
+
+// save is the last step of a leader whose ctx is cancelled.
+func save(ctx context.Context, term *leasehold.Hold, lock *leasehold.Locker) error {
+	saving := context.WithoutCancel(ctx)
+	if errors.Is(context.Cause(ctx), leasehold.ErrResignRequested) {
+		saving = term.Context()
+	}
+	for range 5 {
+		err := lock.Run(saving, func(ctx context.Context, _ *leasehold.Hold) error {
+			if ctx.Err() == nil {
+				fmt.Println("saved")
+			}
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,0 +1,49 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"reflect"
+)
+
+// termKey finds the hold of the enclosing term.
+type termKey struct{}
+
+// outcome tells the sidecar how the work has ended. From that, it decides when the hold passes on.
+func (h *Hold) outcome(workErr error, isCutShort bool) string {
+	switch {
+	case h.abandoned.Load():
+		return "abandoned"
+	case isCutShort:
+		return "interrupted"
+	case workErr != nil:
+		return "failed"
+	default:
+		return "done"
+	}
+}
+
+// isCutShort reports whether work that has just ended may have left a cancelled request running.
+// Such work often returns nil, so only a job's result counts: an interrupted run is stored as failed.
+func (h *Hold) isCutShort(workErr error) bool {
+	if h.claim.isTerm {
+		return h.isEnding()
+	}
+	return h.wasStopped() && (workErr != nil || !h.claim.isJob)
+}
+
+// isEnding reports whether the leader of this term was told to stop.
+func (h *Hold) isEnding() bool { return h.work.Err() != nil || isClosed(h.requested) }
+
+// wasStopped reports whether a signal, a loss or the end of a term has cancelled the work. Any
+// other cancellation may be the timeout of a request, and a delay after each would stall a busy lock.
+func (h *Hold) wasStopped() bool {
+	cause := context.Cause(h.work)
+	if cause == nil {
+		return false
+	}
+	return isSignal(cause) || errors.Is(cause, ErrLost) || h.enclosingTerm != nil && h.enclosingTerm.isEnding()
+}
+
+// isSignal recognizes the cause from signal.NotifyContext, whose type is not exported.
+func isSignal(cause error) bool { return reflect.TypeOf(cause).PkgPath() == "os/signal" }
