@@ -10,8 +10,4 @@
 
   <artifactId>leasehold</artifactId>
   <description>Locks, leader election and scheduled jobs through the leasehold sidecar</description>
-
-  <properties>
-    <module.name>dev.leasehold</module.name>
-  </properties>
 </project>

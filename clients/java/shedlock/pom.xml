@@ -12,7 +12,6 @@
   <description>A ShedLock LockProvider for the leasehold sidecar</description>
 
   <properties>
-    <module.name>dev.leasehold.shedlock</module.name>
     <!-- harness/clients/java/check.sh overrides these, to also run the tests with ShedLock 6. -->
     <shedlock.version>7.12.0</shedlock.version>
     <spring.version>7.1.1</spring.version>
@@ -66,4 +65,20 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive>
+            <!-- Only an automatic module can use Spring's transactions also if Spring is on the class path. -->
+            <manifestEntries>
+              <Automatic-Module-Name>dev.leasehold.shedlock</Automatic-Module-Name>
+            </manifestEntries>
+          </archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

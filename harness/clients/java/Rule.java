@@ -1,7 +1,9 @@
+import dev.leasehold.Action;
 import dev.leasehold.Candidacy;
 import dev.leasehold.DistributedLock;
 import dev.leasehold.Hold;
 import dev.leasehold.LeaseholdClient;
+import dev.leasehold.LockLostException;
 import java.time.Duration;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
@@ -14,10 +16,13 @@ final class Rule {
     private final LeaseholdClient client = LeaseholdClient.create();
     private final String name;
     private final String work;
+    private final DistributedLock inner;
+    private boolean hasLostInner;
 
     Rule(String name, String work) {
         this.name = name;
         this.work = work;
+        inner = client.lock(name + "-inner");
     }
 
     void run(String kind) throws InterruptedException {
@@ -29,13 +34,22 @@ final class Rule {
                 lock.run(work.equals("time-out") ? Duration.ofSeconds(3) : FOREVER, this::body);
             }
             case "term" -> {
+                if (work.equals("ignore-once")) {
+                    client.election(name).lead(this::body);
+                    return;
+                }
+                Action<Hold, InterruptedException> leader =
+                        work.equals("inner") ? term -> inner.run(FOREVER, this::body) : this::body;
                 // A thread that starts first can print "started" before the hook exists.
                 CompletableFuture<Candidacy> candidacy = new CompletableFuture<>();
                 Runtime.getRuntime().addShutdownHook(new Thread(() -> candidacy.join().close()));
-                candidacy.complete(client.election(name).start(this::body));
-                Thread.sleep(FOREVER.toMillis());
+                candidacy.complete(client.election(name).start(leader));
+                Thread.sleep(FOREVER);
             }
-            case "run" -> client.job(name, Duration.ofSeconds(1), overruns ? AT_MOST : FOREVER).tryRun(this::body);
+            case "run" -> {
+                if (work.equals("drain")) interruptAtShutdown();
+                client.job(name, Duration.ofSeconds(1), overruns ? AT_MOST : FOREVER).tryRun(this::body);
+            }
             default -> {
                 for (int caller = 0; caller < 3; caller++) new Thread(this::usePermits).start();
             }
@@ -48,15 +62,63 @@ final class Rule {
             case "return" -> {}
             case "fail" -> throw new IllegalStateException("the password is hunter2");
             case "nest" -> client.lock(name).acquire(FOREVER).close();
-            case "ignore", "overrun" -> new CompletableFuture<Void>().join();
+            case "ignore", "ignore-once", "overrun" -> new CompletableFuture<Void>().join();
+            case "batch" -> hold.shouldStop();
+            case "quit" -> CompletableFuture.runAsync(hold::shouldStop).join();
+            case "drain" -> {
+                catchInterrupt();
+                // The library cannot see an interrupt from the application unless the work restores it.
+                if (!hold.shouldStop()) Thread.currentThread().interrupt();
+            }
+            case "release" -> {
+                catchInterrupt();
+                hold.close();
+            }
+            case "inner" -> {
+                catchInterrupt();
+                if (!hold.shouldStop()) System.out.println("inner goes on");
+            }
+            case "save" -> {
+                hold.awaitStop();
+                System.out.println("told");
+                for (int step = 0; step < 5; step++) inner.run(FOREVER, Rule::save);
+            }
+            case "clean-up" -> {
+                hold.awaitStop();
+                System.out.println("told");
+                new Scanner(System.in).nextLine();
+                System.out.println("finished");
+            }
             default -> {
+                if (work.equals("lose-inner") && !hasLostInner) loseInner();
                 try {
-                    Thread.sleep(FOREVER.toMillis());
+                    Thread.sleep(FOREVER);
                 } finally {
                     System.out.println("told");
                     if (work.equals("linger")) new Scanner(System.in).nextLine();
                 }
             }
+        }
+    }
+
+    private static void catchInterrupt() {
+        try {
+            Thread.sleep(FOREVER);
+        } catch (InterruptedException e) {
+            System.out.println("told");
+        }
+    }
+
+    private static void save(Hold hold) {
+        if (!hold.shouldStop()) System.out.println("saved");
+    }
+
+    private void loseInner() throws InterruptedException {
+        try {
+            inner.withAtMost(Duration.ofSeconds(1)).run(FOREVER, Hold::awaitStop);
+        } catch (LockLostException e) {
+            hasLostInner = true;
+            throw new IllegalStateException("the rollback has failed", e);
         }
     }
 

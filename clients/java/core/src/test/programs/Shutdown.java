@@ -1,3 +1,4 @@
+import dev.leasehold.Hold;
 import dev.leasehold.LeaseholdClient;
 import java.time.Duration;
 
@@ -12,6 +13,9 @@ final class Shutdown {
             try {
                 client.lock("closes").acquire(WAIT).close();
                 client.lock("returns").run(WAIT, hold -> {});
+                client.lock("releases").run(WAIT, Hold::close);
+                client.lock("restores-interrupt").run(WAIT, hold -> Thread.currentThread().interrupt());
+                Thread.interrupted();
                 client.lock("throws").run(WAIT, hold -> {
                     throw new InterruptedException("as after shutdownNow()");
                 });

@@ -7,10 +7,11 @@ import java.util.Objects;
  * A leader election. One callback leads at a time, among all processes and threads.
  *
  * <p>The callback is interrupted when leadership is lost, and when somebody asks the leader to
- * resign. It must then return; {@link Hold#shouldStop} tells it the same.
- * After a request to resign, its hold stays valid until it has.
+ * resign. It must then return; {@link Hold#shouldStop} and {@link Hold#awaitStop} tell it the same.
+ * After a request to resign, its hold stays valid until it has. The next leader starts a crash delay
+ * later, or at once if the callback ends with {@link Hold#close}.
  *
- * <p>If the callback still runs 30 seconds after a loss, the JVM halts. If it has never checked its
+ * <p>If the callback still runs 30 seconds after a loss, the JVM halts. If no thread has checked its
  * hold, that happens before the next leader can start. See {@link #withExitOnStuckWork}.
  */
 public final class Election {
@@ -28,13 +29,14 @@ public final class Election {
 
     /**
      * Leads for one term: waits until it is elected, runs the callback on this thread, and resigns.
+     * For work that must finish, such as a migration, use a lock, which never halts the JVM.
      *
      * @throws LockLostException if leadership was lost, unless the callback throws an exception of its own
      */
     public <E extends Exception> void lead(Action<Hold, E> leader) throws E, InterruptedException {
         Hold term = acquirer.acquire(resource, options.values(), ChronoUnit.FOREVER.getDuration());
         Scope scope = new Scope(term);
-        term.whenReleaseRequested().thenRun(() -> scope.interrupt("a request to resign"));
+        term.whenReleaseRequested().thenRun(() -> scope.stop("a request to resign"));
         StopMonitor monitor = new StopMonitor(term, acquirer.sidecar.clock, options);
         if (exitOnStuckWork && acquirer.sidecar.transport instanceof HttpTransport) monitor.start();
         scope.<Void, E>call(hold -> {

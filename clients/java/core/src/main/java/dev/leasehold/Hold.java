@@ -4,6 +4,7 @@ import java.math.BigInteger;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 
 /**
@@ -28,9 +29,11 @@ public class Hold implements AutoCloseable {
     private final BigInteger fence;
     private final Signal<LockLostException> loss = new Signal<>();
     private final Signal<String> releaseRequest = new Signal<>();
-    /** Why this process wants the work to end, although the hold is valid. */
-    private final Signal<String> stopRequest = new Signal<>();
+    /** Opens when {@link #shouldStop} becomes true. */
+    private final CountDownLatch stopping = new CountDownLatch(1);
     private final Thread acquiringThread = Thread.currentThread();
+    /** Whether this process wants the work to end, although the hold is valid. */
+    private volatile boolean stopRequested;
     private volatile boolean observed;
     private volatile boolean checkedByAcquiringThread;
 
@@ -95,6 +98,23 @@ public class Hold implements AutoCloseable {
     }
 
     /**
+     * Waits until {@link #shouldStop} is true. In the callback of this hold, it takes the place of the
+     * interrupt, so that the clean-up can block. Only a later loss interrupts that clean-up.
+     *
+     * @throws InterruptedException if the thread is interrupted for another reason
+     */
+    public final void awaitStop() throws InterruptedException {
+        try {
+            if (!shouldStop()) stopping.await();
+        } catch (InterruptedException e) {
+            if (!isStopping()) throw e;
+            // The scope clears the interrupt only if it was its own.
+            Thread.currentThread().interrupt();
+        }
+        Scope.of(this).ifPresent(Scope::acknowledgeStop);
+    }
+
+    /**
      * Returns a new future that completes when the hold is lost, and never after a normal release.
      * Its callbacks may block.
      */
@@ -130,14 +150,15 @@ public class Hold implements AutoCloseable {
      * Releases the hold, even on an interrupted thread. Further calls do nothing. If the sidecar is
      * unreachable, a warning is logged and the hold expires there.
      *
-     * <p>This method cannot see how the work has ended. So the next holder waits for the crash delay
-     * if the JVM shuts down, or if a callback around this call has been told to stop.
+     * <p>A callback that closes its own hold passes it on at once, so it must have no request left.
+     * For other holds, this method cannot see how the work has ended. So the next holder waits for the
+     * crash delay if the JVM shuts down, or if a callback around this call has been told to stop.
      *
      * @throws LockLostException if the hold was lost before
      */
     @Override
     public final void close() {
-        close(Scope.isCallerStopping() ? Outcome.INTERRUPTED : Outcome.DONE, null);
+        close(Scope.of(this).isEmpty() && Scope.isCallerStopping() ? Outcome.INTERRUPTED : Outcome.DONE, null);
     }
 
     @Override
@@ -173,7 +194,7 @@ public class Hold implements AutoCloseable {
     final void start(Runnable disown) {
         synchronized (monitor) {
             this.disown = disown;
-            if (grant.releaseRequest() != null) releaseRequest.fire(grant.releaseRequest());
+            if (grant.releaseRequest() != null) requestRelease(grant.releaseRequest());
             Duration delay = Durations.min(RENEWAL_START_DELAY, grant.remaining(sidecar.clock).dividedBy(3));
             timer = Threads.schedule(delay, () -> {
                 checkExpiry();
@@ -202,13 +223,17 @@ public class Hold implements AutoCloseable {
 
     /** The library's own {@link #shouldStop}. */
     final boolean isStopping() {
-        return !isHeld() || releaseRequest.value().isPresent() || stopRequest.value().isPresent();
+        return !isHeld() || releaseRequest.value().isPresent() || stopRequested;
     }
 
     /** Returns whether the library stops the work. The holder of a lock may ignore a request to release. */
     final boolean mustStop() {
         boolean resigns = resource.kind() == Resource.Kind.ELECTION && releaseRequest.value().isPresent();
-        return resigns || loss.value().isPresent() || stopRequest.value().isPresent();
+        return resigns || isLost() || stopRequested;
+    }
+
+    final boolean isLost() {
+        return loss.value().isPresent();
     }
 
     /** The library's own {@link #whenLost}. */
@@ -225,16 +250,14 @@ public class Hold implements AutoCloseable {
         return checkedByAcquiringThread;
     }
 
-    final void requestStop(String reason) {
-        stopRequest.fire(reason);
-    }
-
-    final CompletableFuture<String> whenStopRequested() {
-        return stopRequest.subscribe();
+    final void requestStop() {
+        stopRequested = true;
+        stopping.countDown();
     }
 
     final void requestRelease(String reason) {
         releaseRequest.fire(reason);
+        stopping.countDown();
     }
 
     private void noteCheck() {
@@ -245,6 +268,7 @@ public class Hold implements AutoCloseable {
     private void end() {
         timer.cancel(false);
         disown.run();
+        stopping.countDown();
     }
 
     /** Returns the remaining validity, or zero. Records the loss if the validity has run out. */
@@ -268,9 +292,11 @@ public class Hold implements AutoCloseable {
 
     private String expiryCause() {
         if (renewalError != null) return "Its renewal failed: " + renewalError.getMessage();
-        return grant.heldFor().compareTo(MIN_EXTENSION) < 0
-                ? "It has reached atMost, or the sidecar could not renew it in the cluster: see the sidecar's log."
-                : "It was not renewed in time: this process or the sidecar was paused or overloaded.";
+        if (grant.heldFor().compareTo(MIN_EXTENSION) >= 0) {
+            return "It was not renewed in time: this process or the sidecar was paused or overloaded.";
+        }
+        String subject = resource.kind() == Resource.Kind.ELECTION ? "The" : "It has reached atMost, or the";
+        return subject + " sidecar could not renew it in the cluster: see the sidecar's log.";
     }
 
     /** Runs on the timer, so the loss is reported on time even while a renewal hangs. */
@@ -301,7 +327,7 @@ public class Hold implements AutoCloseable {
         while (isHeld()) {
             try {
                 Duration interval = fractionOfValidity(3);
-                if (retrying) Thread.sleep(Durations.min(interval, Sidecar.RETRY_DELAY).toMillis());
+                if (retrying) Thread.sleep(Durations.min(interval, Sidecar.RETRY_DELAY));
                 else update(sidecar.watch(resource, id, interval, interval.plus(fractionOfValidity(6))));
                 Duration timeout = Durations.max(MIN_RENEWAL_TIMEOUT, fractionOfValidity(2));
                 if (isHeld()) update(sidecar.renew(resource, id, timeout));
@@ -330,7 +356,7 @@ public class Hold implements AutoCloseable {
             if (!isHeld()) return;
             grant = renewed;
             renewalError = null;
-            if (renewed.releaseRequest() != null) releaseRequest.fire(renewed.releaseRequest());
+            if (renewed.releaseRequest() != null) requestRelease(renewed.releaseRequest());
         }
     }
 }

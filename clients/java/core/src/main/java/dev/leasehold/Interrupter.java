@@ -34,6 +34,13 @@ public final class Interrupter {
     public boolean end() {
         synchronized (pending) {
             ended = true;
+            return clear();
+        }
+    }
+
+    /** Like {@link #end}, but the work can be interrupted again. */
+    boolean clear() {
+        synchronized (pending) {
             if (!pending.remove(this)) return false;
             if (Thread.currentThread() == thread) Thread.interrupted();
             if (!pending.isEmpty()) thread.interrupt();

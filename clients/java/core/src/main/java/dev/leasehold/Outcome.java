@@ -6,7 +6,7 @@ import java.util.Locale;
 enum Outcome {
     DONE,
     FAILED,
-    /** A loss or the shutdown of the JVM may have cut the work short. */
+    /** A loss, a request to resign or a shutdown may have cut the work short. */
     INTERRUPTED,
     /** A leader's callback has returned, and may have left its work running. */
     ABANDONED;

@@ -1,6 +1,7 @@
 package dev.leasehold;
 
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 
@@ -14,26 +15,51 @@ final class Scope {
     private final Thread thread = Thread.currentThread();
     private final Scope enclosing = CURRENT.get();
     private final Hold hold;
+    /** The stops of the enclosing work that cannot cut this work short, as before a leader's final save. */
+    private final int earlierStops;
     private volatile boolean ended;
+
+    // This object's monitor guards the fields below.
+    private int interrupts;
+    private boolean stopAcknowledged;
+    private boolean lossAcknowledged;
 
     Scope(Hold hold) {
         this.hold = hold;
-        hold.subscribeToLoss().thenRun(() -> interrupt("the hold was lost"));
-        hold.whenStopRequested().thenAccept(this::logIfStuck);
+        int stops = countStops(enclosing);
+        // An interrupt that is still pending will reach this work.
+        earlierStops = thread.isInterrupted() ? 0 : stops;
+        hold.subscribeToLoss().thenRun(this::onLoss);
+    }
+
+    /** Returns the scope of this hold, if its callback runs on the calling thread. */
+    static Optional<Scope> of(Hold hold) {
+        Scope scope = CURRENT.get();
+        while (scope != null && scope.hold != hold) scope = scope.enclosing;
+        return Optional.ofNullable(scope);
     }
 
     /** Returns whether the JVM shuts down, or the work around the caller has been told to stop. */
     static boolean isCallerStopping() {
-        for (Scope scope = CURRENT.get(); scope != null; scope = scope.enclosing) {
-            if (scope.hold.mustStop()) return true;
-        }
-        return Threads.isShuttingDown();
+        return countStops(CURRENT.get()) > 0 || Threads.isShuttingDown();
     }
 
-    /** Interrupts the work, but never what the thread does after it. */
-    void interrupt(String reason) {
-        interrupter.interrupt();
+    Hold hold() {
+        return hold;
+    }
+
+    /** Tells the work to end, although its hold is valid. It never interrupts what the thread does after the work. */
+    synchronized void stop(String reason) {
+        hold.requestStop();
+        if (!stopAcknowledged) interrupt();
         logIfStuck(reason);
+    }
+
+    /** The work knows that it must stop. So this clears its interrupt, and prevents one that is on its way. */
+    synchronized void acknowledgeStop() {
+        stopAcknowledged = true;
+        lossAcknowledged = hold.isLost();
+        interrupter.clear();
     }
 
     /** Returns null if the work has stopped at an interrupt of this scope that was not for a loss. */
@@ -44,9 +70,10 @@ final class Scope {
         } catch (Throwable error) {
             ended = true;
             boolean stoppedByScope = interrupter.end() && error instanceof InterruptedException;
+            boolean stopping = hold.mustStop() || isCallerStopping();
             try {
                 // Everybody who can read Leases sees the failure of a job, and a message can quote secrets.
-                hold.close(isCallerStopping() ? Outcome.INTERRUPTED : Outcome.FAILED, error.getClass().getName());
+                hold.close(stopping ? Outcome.INTERRUPTED : Outcome.FAILED, error.getClass().getName());
             } catch (LockLostException lost) {
                 if (stoppedByScope) throw lost;
                 error.addSuppressed(lost);
@@ -64,7 +91,7 @@ final class Scope {
             unfinished = false;
         }
         // The work of an unfinished future still runs.
-        hold.close(unfinished ? Outcome.INTERRUPTED : Outcome.DONE, null);
+        hold.close(unfinished || wasCutShort() ? Outcome.INTERRUPTED : Outcome.DONE, null);
         if (unfinished) {
             throw new IllegalStateException("The task of " + hold + " returned an unfinished future, whose work"
                     + " continues after the release. Call get() on it inside the task, or use acquire() and detach(),"
@@ -80,6 +107,32 @@ final class Scope {
         } finally {
             CURRENT.set(enclosing);
         }
+    }
+
+    /** Returns whether work that has returned may have caught the interrupt of a stop, and left a request running. */
+    private boolean wasCutShort() {
+        // The sidecar would store an interrupted run as failed, and repeat it.
+        if (hold instanceof JobRun) return false;
+        return countStops(this) > earlierStops || thread.isInterrupted() && Threads.isShuttingDown();
+    }
+
+    /** Returns a number that grows when this or an enclosing work is told to stop, and with each interrupt for that. */
+    private static int countStops(Scope scope) {
+        if (scope == null) return 0;
+        int outer = countStops(scope.enclosing);
+        synchronized (scope) {
+            return outer + scope.interrupts + (scope.hold.mustStop() ? 1 : 0);
+        }
+    }
+
+    private synchronized void onLoss() {
+        if (!lossAcknowledged) interrupt();
+        logIfStuck("the hold was lost");
+    }
+
+    private void interrupt() {
+        interrupts++;
+        interrupter.interrupt();
     }
 
     private void logIfStuck(String reason) {

@@ -75,12 +75,12 @@ final class Sidecar {
                     if (attempt == 2 && !remaining.isZero()) {
                         Log.warn("Still waiting for " + resource + ": " + e.getMessage());
                     }
-                    Thread.sleep(Durations.min(remaining, RETRY_DELAY).toMillis());
+                    Thread.sleep(Durations.min(remaining, RETRY_DELAY));
                     if (remaining.compareTo(RETRY_DELAY) <= 0) throw e;
                 } catch (LeaseholdException e) {
                     if (e.status() != 429 || resource.kind() != Resource.Kind.ELECTION) throw e;
                     if (attempt == 1) Log.warn("Still waiting for " + resource + ": " + e.getMessage());
-                    Thread.sleep(OVERLOAD_DELAY.toMillis());
+                    Thread.sleep(OVERLOAD_DELAY);
                 }
             }
         } finally {
@@ -129,7 +129,7 @@ final class Sidecar {
         boolean interrupted = Thread.interrupted();
         for (int attempt = 1; ; attempt++) {
             try {
-                if (attempt > 2) Thread.sleep(RETRY_DELAY.toMillis());
+                if (attempt > 2) Thread.sleep(RETRY_DELAY);
                 send(request, body -> body);
                 break;
             } catch (InterruptedException e) {

@@ -56,12 +56,21 @@ final class StopMonitor {
         Threads.schedule(LOG_TIMEOUT, StopMonitor::halt);
         Threads.executeWithRetries(Threads.WORKERS, () -> {
             String message = "Halting the JVM: the leader of " + term + " still runs after the loss of its term."
-                    + " Let it return when shouldStop() is true, or set withExitOnStuckWork(false).";
+                    + remedy();
             // An asynchronous log would lose its last record.
             System.err.println("leasehold: " + message);
             Log.error(message, Threads.stackOf(thread));
             halt();
         });
+    }
+
+    private String remedy() {
+        String check = term.wasObserved()
+                ? " Let it return when shouldStop() is true."
+                : " It has never checked its term, and an interrupt is no check: wait with awaitStop(), or call"
+                        + " shouldStop(), to get " + OBSERVED_TIMEOUT.toSeconds() + " seconds for the clean-up.";
+        return check + " For work that must finish, such as a migration, use a lock."
+                + " withExitOnStuckWork(false) turns the halt off.";
     }
 
     /** {@code System.exit} would run the shutdown hooks, which may wait for the stuck work. */

@@ -83,6 +83,41 @@ class ElectionTest {
     }
 
     @Test
+    void aCandidacyCampaignsAgainAfterTheLossOfAnInnerLock() throws Exception {
+        BlockingQueue<Hold> terms = new LinkedBlockingQueue<>();
+        Candidacy candidacy = election.start(term -> {
+            terms.add(term);
+            fixture.client.lock("inner").run(Fixture.LONG, inner -> {
+                fixture.sidecar.lose("inner");
+                Fixture.awaitInterrupt();
+            });
+        });
+        assertEquals(-1, terms.take().fence().compareTo(terms.take().fence()));
+        candidacy.close();
+    }
+
+    @Test
+    void theLossOfATermIsLoggedOnceAndDoesNotNameAtMost() throws Exception {
+        fixture.intercept.put(Transport.Operation.WATCH, request -> {
+            fixture.intercept.clear();
+            return Fixture.grant("0");
+        });
+        try (CapturedLog log = new CapturedLog()) {
+            BlockingQueue<Hold> terms = new LinkedBlockingQueue<>();
+            Candidacy candidacy = fixture.client.election("logged").start(term -> {
+                terms.add(term);
+                Fixture.awaitInterrupt();
+            });
+            terms.take();
+            terms.take();
+            candidacy.close();
+            String message = log.await("Lost election logged").getMessage();
+            assertTrue(message.contains("could not renew") && !message.contains("atMost"), message);
+            assertEquals(1, log.matching("election logged").size());
+        }
+    }
+
+    @Test
     void aCandidateWaitsWhileTheSidecarIsAtItsLimit() throws Exception {
         fixture.intercept.put(Transport.Operation.ACQUIRE, request -> {
             fixture.intercept.clear();

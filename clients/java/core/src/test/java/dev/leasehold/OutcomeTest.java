@@ -2,10 +2,13 @@ package dev.leasehold;
 
 import static dev.leasehold.Fixture.LONG;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.leasehold.Transport.Operation;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -57,7 +60,7 @@ class OutcomeTest {
     }
 
     @Test
-    void aLockInATermThatEndsIsInterruptedUnlessItsWorkReturns() throws Exception {
+    void aLockInATermThatEndsIsInterruptedHoweverItsWorkEnds() throws Exception {
         CompletableFuture<Void> entered = new CompletableFuture<>();
         Candidacy candidacy = client.election("term").start(term -> {
             Hold acquired = client.lock("acquired").acquire();
@@ -73,7 +76,50 @@ class OutcomeTest {
         });
         entered.get();
         candidacy.close();
-        assertEquals(List.of(Outcome.INTERRUPTED, Outcome.DONE, Outcome.INTERRUPTED, Outcome.DONE), outcomes());
+        assertEquals(Collections.nCopies(4, Outcome.INTERRUPTED), outcomes());
+    }
+
+    @Test
+    void aLeaderThatReturnsAfterAStopIsInterrupted() throws Exception {
+        assertOutcomesAfterAStop(term -> {}, Outcome.INTERRUPTED);
+    }
+
+    @Test
+    void aLeaderThatClosesItsTermAfterAStopIsDone() throws Exception {
+        assertOutcomesAfterAStop(Hold::close, Outcome.DONE);
+    }
+
+    @Test
+    void aLockThatBeginsAfterTheStopIsNotStoppedAndIsDone() throws Exception {
+        Action<Hold, Exception> save = term -> client.lock("save").run(LONG, hold -> assertFalse(hold.shouldStop()));
+        assertOutcomesAfterAStop(save, Outcome.DONE, Outcome.INTERRUPTED);
+    }
+
+    @Test
+    void aLockThatBeginsAfterARequestToResignIsInterruptedByTheLossOfTheTerm() {
+        assertThrows(LockLostException.class, () -> client.election("term").lead(term -> {
+            term.requestRelease("maintenance");
+            term.awaitStop();
+            client.lock("save").run(LONG, hold -> assertThrows(InterruptedException.class, () -> lose(term)));
+        }));
+        assertEquals(List.of(Outcome.INTERRUPTED, Outcome.INTERRUPTED), outcomes());
+    }
+
+    @Test
+    void aJobThatReturnsAfterTheStopOfItsLeaderIsDone() throws Exception {
+        client.election("term").lead(term -> client.job("job", LONG, LONG).tryRun(run -> {
+            term.requestRelease("maintenance");
+            assertThrows(InterruptedException.class, Fixture::awaitInterrupt);
+            assertFalse(run.shouldStop());
+        }));
+        assertEquals(List.of(Outcome.DONE, Outcome.INTERRUPTED), outcomes());
+    }
+
+    @Test
+    void aLockThatTheApplicationInterruptsIsDoneIfItsWorkReturns() throws Exception {
+        client.lock("x").run(LONG, hold -> Thread.currentThread().interrupt());
+        assertTrue(Thread.interrupted());
+        assertEquals(Outcome.DONE, last());
     }
 
     @Test
@@ -83,6 +129,26 @@ class OutcomeTest {
             client.lock("inner").acquire().close();
             assertEquals(Outcome.DONE, last());
         });
+    }
+
+    /** Stops a leader by a request to resign, and another one by {@link Candidacy#close}. */
+    private void assertOutcomesAfterAStop(Action<Hold, Exception> cleanUp, Outcome... expected) throws Exception {
+        client.election("asked").lead(term -> {
+            term.requestRelease("maintenance");
+            term.awaitStop();
+            cleanUp.run(term);
+        });
+        assertEquals(List.of(expected), outcomes());
+
+        CompletableFuture<Void> elected = new CompletableFuture<>();
+        Candidacy candidacy = client.election("closed").start(term -> {
+            elected.complete(null);
+            term.awaitStop();
+            cleanUp.run(term);
+        });
+        elected.get();
+        candidacy.close();
+        assertEquals(List.of(expected), outcomes().stream().skip(expected.length).toList());
     }
 
     private void lose(Hold hold) throws InterruptedException {

@@ -60,6 +60,7 @@ class ProgramsTest {
                 assertEquals(List.of("leads"), run(1, server, "StuckLeader", entry));
                 String errors = Files.readString(classes.resolve("StuckLeader.err"));
                 assertTrue(errors.contains("Halting the JVM: the leader of election stuck"), errors);
+                assertTrue(errors.contains("awaitStop()") && errors.contains("use a lock"), errors);
             }
         }
     }
@@ -81,7 +82,28 @@ class ProgramsTest {
         })) {
             run(server, "Shutdown");
         }
-        assertEquals(Map.of("before", "done", "returns", "done", "throws", "interrupted", "closes", "interrupted"), outcomes);
+        assertEquals(Map.of(
+                "before", "done",
+                "returns", "done",
+                "releases", "done",
+                "throws", "interrupted",
+                "restores-interrupt", "interrupted",
+                "closes", "interrupted"), outcomes);
+    }
+
+    @Test
+    void aModularApplicationCanUseTheLibrary(@TempDir Path application) throws Exception {
+        assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null,
+                "-Xlint:all", "-Werror", "--module-path", "target/classes", "-d", application.toString(),
+                "src/test/modular/module-info.java", "src/test/modular/app/Main.java"));
+        try (StubServer server = new StubServer(ProgramsTest::loseAtRenewal)) {
+            // As in an image of jlink, only the modules that the application requires exist.
+            List<String> arguments = List.of(
+                    "--limit-modules", "app",
+                    "--module-path", application + File.pathSeparator + "target/classes",
+                    "--module", "app/app.Main");
+            assertEquals(List.of("dev.leasehold: LOST"), run(0, server, "modular", arguments));
+        }
     }
 
     @Test
@@ -141,20 +163,24 @@ class ProgramsTest {
 
     private static List<String> run(int exitCode, StubServer server, String program, String argument)
             throws Exception {
-        Path output = classes.resolve(program + ".out");
-        Path errors = classes.resolve(program + ".err");
-        ProcessBuilder builder = new ProcessBuilder(
-                        JAVA,
-                        "-XX:TieredStopAtLevel=1",
-                        "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
-                        "-Djdk.virtualThreadScheduler.parallelism=1",
-                        "-Djdk.virtualThreadScheduler.maxPoolSize=1",
-                        "-cp",
-                        classes + File.pathSeparator + "target/classes",
-                        program,
-                        argument)
+        return run(exitCode, server, program, List.of(
+                "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
+                "-Djdk.virtualThreadScheduler.parallelism=1",
+                "-Djdk.virtualThreadScheduler.maxPoolSize=1",
+                "-cp",
+                classes + File.pathSeparator + "target/classes",
+                program,
+                argument));
+    }
+
+    private static List<String> run(int exitCode, StubServer server, String name, List<String> arguments)
+            throws Exception {
+        Path output = classes.resolve(name + ".out");
+        Path errors = classes.resolve(name + ".err");
+        ProcessBuilder builder = new ProcessBuilder(JAVA, "-XX:TieredStopAtLevel=1")
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile());
+        builder.command().addAll(arguments);
         builder.environment().put("LEASEHOLD_URL", server.url());
         Process process = builder.start();
         try {
