@@ -26,13 +26,6 @@ export class Spans implements Tracing {
 
   /** Records the span of a wait when it has ended. */
   observe(event: LeaseholdEvent): void {
-    if (event.type === 'released' || event.type === 'lost') {
-      const errorType = event.type === 'lost' ? 'LOST' : event.isExpired && 'EXPIRED';
-      const result = errorType === undefined ? {} : { 'error.type': errorType };
-      const end = Date.now();
-      const start = end - (event.heldMs ?? 0);
-      this.#end(this.#start('hold', event.lock, event.server, start, result), result, end);
-    }
     if (event.type !== 'acquired' && event.type !== 'wait-failed') return;
     const result =
       event.type === 'acquired'

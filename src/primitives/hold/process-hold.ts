@@ -139,7 +139,10 @@ export abstract class ProcessHold {
   lost(reason: string, { event, ...why } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
-    holds[0]?.work.scope.inContext(() => this.observe(event));
+    holds[0]?.work.scope.inContext(() => {
+      if (event.type === 'lost') this.deps.tracing?.endHolds(holds, 'LOST');
+      this.observe(event);
+    });
     for (const hold of holds) hold.lose(explainedError('LOST', why));
   }
 

@@ -140,6 +140,11 @@ export class ShardWorker {
     if (this.isOwner) this.#hold?.work.scope.abort(reason);
   }
 
+  /** Unlike {@link isOwner}, this is false after a loss even if the work still runs. */
+  get isValidOwner(): boolean {
+    return this.isOwner && (this.#hold?.valid ?? false);
+  }
+
   /** Whether the shard's lock is kept for the crash delay. */
   get isDelayed(): boolean {
     return this.#hold?.isDelayed ?? false;

@@ -10,7 +10,12 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaseholdEvent } from '../../../src/util/events.ts';
 import { logTo } from '../../../src/client/log.ts';
 import { fanOut } from '../../../src/client/observers.ts';
-import { openTelemetry } from '../../../src/client/open-telemetry/open-telemetry.ts';
+import {
+  openTelemetry,
+  type Telemetry,
+} from '../../../src/client/open-telemetry/open-telemetry.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
+import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { recordingLogger } from '../support/diagnostics.ts';
 
 const acquired = {
@@ -150,23 +155,28 @@ describe('openTelemetry', () => {
       ['leasehold.events', 1, { type: 'released' }],
       ['leasehold.lock.hold', 0.25, { 'leasehold.server': 'orders' }],
     ]);
-    expect(spans).toEqual(['acquire invoices', 'hold invoices', 'hold orders']);
+    expect(spans).toEqual(['acquire invoices']);
   });
 
-  const about = { lock: 'invoices', attempt: '1f9a3c21-1' };
-  const failedWait = { type: 'wait-failed', lock: 'invoices', waitedMs: 300, error: '' } as const;
+  type Ending = (telemetry: Telemetry) => void;
+  const failWait =
+    (code: string): Ending =>
+    ({ observe }) =>
+      observe({ type: 'wait-failed', lock: 'invoices', waitedMs: 300, error: '', code });
+  const endHold =
+    (errorType: 'LOST' | 'EXPIRED'): Ending =>
+    ({ tracing }) => {
+      const clock = new VirtualHost(new VirtualTime());
+      const hold = { name: 'invoices', server: undefined, entry: { clock }, work: {} };
+      tracing?.endHolds([{ ...hold, acquiredAt: clock.now() - 300 }], errorType);
+    };
 
-  it.each<[LeaseholdEvent, string, string, SpanStatusCode | undefined]>([
-    [{ ...failedWait, code: 'TIMEOUT' }, 'acquire', 'TIMEOUT', SpanStatusCode.ERROR],
-    [{ ...failedWait, code: 'CLOSED' }, 'acquire', 'CLOSED', undefined],
-    [{ type: 'lost', ...about, reason: '', heldMs: 300 }, 'hold', 'LOST', SpanStatusCode.ERROR],
-    [
-      { type: 'released', ...about, heldMs: 300, confirmed: true, isExpired: true },
-      'hold',
-      'EXPIRED',
-      SpanStatusCode.ERROR,
-    ],
-  ])('ends the span of %o with error.type', async (event, operation, errorType, status) => {
+  it.each<[string, string, Ending, SpanStatusCode | undefined]>([
+    ['acquire', 'TIMEOUT', failWait('TIMEOUT'), SpanStatusCode.ERROR],
+    ['acquire', 'CLOSED', failWait('CLOSED'), undefined],
+    ['hold', 'LOST', endHold('LOST'), SpanStatusCode.ERROR],
+    ['hold', 'EXPIRED', endHold('EXPIRED'), SpanStatusCode.ERROR],
+  ])('ends a span %s with error.type %s', async (operation, errorType, end, status) => {
     const spans: unknown[] = [];
     const startSpan = (name: string, { startTime, attributes }: SpanOptions) => {
       let code: SpanStatusCode | undefined;
@@ -177,7 +187,7 @@ describe('openTelemetry', () => {
       };
     };
     trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan }) as never });
-    (await openTelemetry('0', expect.unreachable))?.observe(event);
+    end((await openTelemetry('0', expect.unreachable)) ?? expect.unreachable());
     const attributes = { 'leasehold.lock': 'invoices', 'error.type': errorType };
     expect(spans).toEqual([[`${operation} invoices`, 300, attributes, status]]);
   });

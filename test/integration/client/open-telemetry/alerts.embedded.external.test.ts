@@ -35,7 +35,9 @@ interface Replica extends Client {
   isReachable: boolean;
 }
 
-beforeAll(async () => void (await findPrometheus()), BUILD_TIMEOUT_MS);
+beforeAll(async () => {
+  await findPrometheus();
+}, BUILD_TIMEOUT_MS);
 
 describe.for(Object.entries(EXPORTERS))('the alerts of the manual, on %s', ([, startExporter]) => {
   let cluster: InstrumentedCluster;
