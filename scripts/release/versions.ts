@@ -19,7 +19,7 @@ export const MENTIONS: readonly Mention[] = [
   { files: ['deploy/**/*.yaml'], prefix: /app\.kubernetes\.io\/version: '/ },
   { files: ['clients/python/pyproject.toml'], prefix: /^version = "/ },
   {
-    files: ['clients/java/{,*/}pom.xml', ...TEXTS],
+    files: ['clients/java/{,*/}pom.xml', 'examples/*/pom.xml', ...TEXTS],
     prefix: /<artifactId>leasehold[\w-]*<\/artifactId>\s*<version>/,
   },
   // Images, archives, and the coordinates of Maven and pip.

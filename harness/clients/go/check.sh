@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Checks the format of the Go module and its driver, and vets and tests the module.
+# Checks the format of the Go module, its driver and its example, and vets and tests the module.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../../clients/go"
 
-unformatted=$(gofmt -l . "$here")
+unformatted=$(gofmt -l . "$here" ../../examples/errgroup)
 if [[ -n $unformatted ]]; then
   printf 'Run gofmt -w on these files:\n%s\n' "$unformatted" >&2
   exit 1

@@ -4,9 +4,10 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 repository=${XDG_CACHE_HOME:-$HOME/.cache}/leasehold/clients/java
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
+pom=$copy/pom.xml
 tar -C "$here/../../../clients/java" --exclude target -cf - . | tar -C "$copy" -xf -
 
 maven() {
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" \
-    mvn --batch-mode --quiet --file "$copy/pom.xml" "-Dmaven.repo.local=$repository" "$@"
+    mvn --batch-mode --quiet --file "$pom" "-Dmaven.repo.local=$repository" "$@"
 }
