@@ -12,6 +12,7 @@ import { applicationKubeconfig } from './application.ts';
 import type { Method } from './client.ts';
 import type { RequestCounts } from './metrics.ts';
 import { LONG_TTL, POLL_TIMEOUT_MS } from '../util/durations.ts';
+import { SILENT_LOGGER } from '../util/silent-logger.ts';
 
 /** A client, and the events that it has emitted so far. */
 export interface Client {
@@ -35,6 +36,7 @@ export async function client(
     kubeconfig: await applicationKubeconfig(cluster, namespace),
     namespace,
     ttl: LONG_TTL,
+    logger: SILENT_LOGGER,
     ...options,
     onEvent: (event) => {
       events.push(event);

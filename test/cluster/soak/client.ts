@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SILENT_LOGGER } from '../../../harness/util/silent-logger.ts';
 import {
   connect,
   isLeaseholdError,
@@ -69,6 +70,8 @@ const leasehold = await connect({
   kubeconfig,
   identity: 'soak',
   ttl: TTL_MS,
+  // Only the warnings of Node itself are complaints.
+  logger: SILENT_LOGGER,
   onEvent: ({ type }) => {
     events[type] = (events[type] ?? 0) + 1;
   },
@@ -178,7 +181,7 @@ async function runShortLivedClient(): Promise<void> {
       kubeconfig,
       identity: 'short-lived',
       ttl: TTL_MS,
-      logger: { info: ignore, warn: ignore, error: ignore, debug: ignore },
+      logger: SILENT_LOGGER,
       onEvent: (event) => {
         if (event.type === 'session-ended' && !event.deleted) unwritten.push(event.session);
       },
@@ -230,10 +233,6 @@ async function hold(lock: Lock, options: AcquireOptions): Promise<void> {
 
 function between(min: number, max: number): number {
   return min + Math.random() * (max - min);
-}
-
-function ignore(): void {
-  // Discard the message.
 }
 
 function sendToParent(message: FromClient): void {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { SILENT_LOGGER } from '../../../harness/util/silent-logger.ts';
 import type { ConnectOptions } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from '../support/diagnostics.ts';
@@ -22,11 +23,9 @@ async function warningsOfFailures(options: ConnectOptions): Promise<string[]> {
   return warnings;
 }
 
-const ignore = (): void => undefined;
-
 it.each([
   ['by default', {}],
-  ['beside onEvent', { onEvent: ignore }],
+  ['beside onEvent', { onEvent: () => undefined }],
 ])('a failed job emits a process warning %s', async (_, options) => {
   const warnings = await warningsOfFailures(options);
   expect(warnings).toHaveLength(2);
@@ -36,6 +35,5 @@ it.each([
 });
 
 it('a failed job emits no process warning if there is a logger', async () => {
-  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  expect(await warningsOfFailures({ logger })).toEqual([]);
+  expect(await warningsOfFailures({ logger: SILENT_LOGGER })).toEqual([]);
 });
