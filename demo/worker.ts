@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, isLeaseholdError, type Held, type Leadership } from '../src/index.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
-import { initChild } from './child.ts';
+import { CONNECT_TIMEOUT, initChild } from './child.ts';
 import type { OperationResult, Operation, Order, ToWorker } from './messages.ts';
 import { ORDERS } from './orders.ts';
 
@@ -61,7 +61,7 @@ const random = new SeededRandom(seed);
 const resource = new Resource();
 
 const ttl = ttlSeconds * 1_000;
-const leasehold = await connect({ kubeconfig, ttl });
+const leasehold = await connect({ kubeconfig, ttl, connectTimeout: CONNECT_TIMEOUT });
 const lock = leasehold.lock('account');
 const election = leasehold.election('leader', {
   leaseDuration: ttl,
