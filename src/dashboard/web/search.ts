@@ -13,8 +13,17 @@ const CONTINUES_WORD = /^[\p{L}\p{N}]/u;
 /** What precedes the name of a lock in a message or a JSON line. */
 const ENDS_IN_LOCK = /\block(?:[ =]"?|":\s*")$/;
 
+/** A colour code of a terminal, also as a log or the clipboard may have mangled it. */
+const COLOUR_CODE = /(?:\u001b|␛|\^\[|\\(?:u001b|x1b|033|e))\[[\d;]*m|\[\d[\d;]*m(?!])/gi;
+/** The keys and the level of a log line, which say nothing about its subject. */
+const LOG_SYNTAX =
+  /[\w.]+=|"[\w.]+":|(?<![\w./-])(?:trace|debug|info|notice|warn|warning|error|critical|fatal|panic)(?![\w/-]|\.\w)/g;
+/** The name in a row of `kubectl get pods`, which precedes the column READY. */
+const POD_IN_ROW = /([a-z0-9.-]+)\s+\d+\/\d+(?:\s|$)/;
+
 /** The searchable text of a row, in lower case. */
 interface Fields {
+  readonly isProcess: boolean;
   readonly name: string;
   readonly lease: string;
   /** The name and the Lease's name, with and without the namespace. */
@@ -33,7 +42,7 @@ interface Fields {
 export function search(rows: readonly Row[], query: string): readonly Row[] {
   const typed = query.trim();
   if (typed === '') return rows;
-  const criteria = criteriaOf(typed.toLowerCase());
+  const criteria = criteriaOf(withoutColours(typed).toLowerCase());
   return (
     rows
       .map((row) => ({ row, rank: criteria.findIndex((matches) => matches(fieldsOf(row))) }))
@@ -49,18 +58,27 @@ export function search(rows: readonly Row[], query: string): readonly Row[] {
   );
 }
 
+function withoutColours(line: string): string {
+  return line.replaceAll(COLOUR_CODE, '').trim() || line;
+}
+
 /** Returns the ways in which a row can match, the best first. */
 function criteriaOf(line: string): ((fields: Fields) => boolean)[] {
   const wanted = [...new Set([line, line.replace(TYPE, '')])];
   const isIn = (text: string): boolean => wanted.some((one) => text.includes(one));
   const pods = podNamesIn(line);
+  const [, podOfRow = ''] = POD_IN_ROW.exec(line) ?? [];
+  const message = line.replaceAll(LOG_SYNTAX, ' ');
   return [
     ({ fullNames }) => wanted.some((one) => fullNames.includes(one)),
     ({ name }) => wanted.some((one) => occurs(one, name, isWord)),
     ({ name }) => isIn(name),
     ({ name }) => occurs(name, line, isLockName),
-    ({ name, lease }) => mentions(line, name) || mentions(line, lease),
+    // The row of a Pod opens its process, as its name does.
+    ({ isProcess, parties }) => isProcess && parties.has(podOfRow),
+    ({ name, lease }) => mentions(message, name) || mentions(message, lease),
     ({ parties }) => pods.some((pod) => parties.has(pod)),
+    ({ name, lease }) => mentions(line, name) || mentions(line, lease),
     ({ shown }) => isIn(shown),
     ({ hidden }) => isIn(hidden),
   ];
@@ -98,7 +116,7 @@ function mentions(line: string, name: string): boolean {
 /** Returns the words of a line that could be names of Pods: those with a hyphen, after `pod`, or before the column READY. */
 function podNamesIn(line: string): string[] {
   const words = line.split(/[^a-z0-9.-]+/).map((word) => word.replace(/\.+$/, ''));
-  const [, beforeReady] = /([a-z0-9.-]+)\s+\d+\/\d+(?:\s|$)/.exec(line) ?? [];
+  const [, beforeReady] = POD_IN_ROW.exec(line) ?? [];
   return words.filter(
     (word, index) =>
       word === beforeReady || /[a-z0-9]-[a-z0-9]/.test(word) || words[index - 1] === 'pod',
@@ -106,7 +124,8 @@ function podNamesIn(line: string): string[] {
 }
 
 /** Returns the parts of a line that could be names of locks, the most likely first. */
-export function lockNamesIn(line: string): string[] {
+export function lockNamesIn(pasted: string): string[] {
+  const line = withoutColours(pasted);
   const [, quoted] = /"lock":\s*("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
   const logged = quoted && unlessThrown(() => JSON.parse(quoted) as string);
   // Trailing punctuation is never part of a name.
@@ -124,6 +143,7 @@ function fieldsOf(row: Row): Fields {
     const [who, terms] = [row.who.toLowerCase(), row.searchTerms.toLowerCase()];
     const [fullName, fullLease] = [`${row.namespace}/${name}`, `${row.namespace}/${lease}`];
     fields = {
+      isProcess: row.kind === 'process',
       name,
       lease,
       fullNames: [name, lease, fullName, fullLease],

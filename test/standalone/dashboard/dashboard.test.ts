@@ -440,6 +440,10 @@ describe('the list', () => {
     ['mailer   0/1     Pending   0          5m', 'other'],
     ['ns/monthly-invoices', 'monthly-invoices'],
     ['lock:monthly-invoices', 'monthly-invoices'],
+    ['cannot get \u001b[1;31mmonthly-invoices\u001b[0m', 'monthly-invoices'],
+    ['cannot get [31mmonthly-invoices[0m', 'monthly-invoices'],
+    ['{"msg":"cannot get \\u001b[31mmonthly-invoices\\u001b[m"}', 'monthly-invoices'],
+    ['waiting for lock ^[[36mdb^[[0m', 'db'],
   ])('finds only the right lock for %s', (query, name) => {
     const all = [
       ...['Customer Import', 'report#7', 'report', 'db'].map((one) => row(one)),
@@ -463,6 +467,15 @@ describe('the list', () => {
     ['pod/web-1', [row('a', { who: 'web-10' }), row('b', { searchTerms: 'web-1' })]],
     ['cleanup is waiting for lock orders', [row('cleanup'), row('orders')]],
     ['{"job":"cleanup","lock":"orders"}', [row('cleanup'), row('orders')]],
+    ['level=error msg="cannot get invoices"', [row('error'), row('invoices')]],
+    ['{"level":"error","msg":"cannot get invoices"}', [row('error'), row('invoices')]],
+    ['12:00:01 ERROR cannot get invoices', [row('error'), row('invoices')]],
+    ['time=12:00 msg="cannot get wages"', [row('time'), row('wages')]],
+    ['invoices: cannot get lock error', [row('invoices'), row('error')]],
+    [
+      'web-0  1/1  Running  0  5m',
+      [row('a', { who: 'web-0' }), row('web-0-1f', { kind: 'process', searchTerms: 'web-0' })],
+    ],
     ['[pod/web-0/app] waiting for orders', [row('a', { who: 'web-0' }), row('orders')]],
   ])('ranks the better match for %s first (case %#)', (query, rows) => {
     expect(search(rows, query)).toEqual(rows.toReversed());
@@ -471,6 +484,7 @@ describe('the list', () => {
   it('queries the lock servers first for the name after the word lock', () => {
     const line = `${'a word '.repeat(10)}for lock order-17: held by web-0`;
     expect(lockNamesIn(line).slice(0, 2)).toContain('order-17');
+    expect(lockNamesIn('for lock \u001b[1morder-17\u001b[0m').slice(0, 2)).toContain('order-17');
   });
 
   it('finds the waiter of exactly this name before those that begin with it', () => {
