@@ -85,6 +85,8 @@ interface PermitsView {
 export interface LockView extends LeaseNames {
   readonly kind: 'Lock';
   readonly state: LockState;
+  /** Set if the lock was resized to 0 permits. Its holders keep it, and nobody else can acquire it. */
+  readonly paused?: true;
   readonly mode: string | null;
   readonly permits: PermitsView | null;
   readonly holders: readonly HolderView[];

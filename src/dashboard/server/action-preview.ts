@@ -63,6 +63,8 @@ export async function previewAction(
       return { risk: { tone: 'good', text: 'Two processes cannot lead at once.' } };
     case 'delete-pod':
       return { risk: SAFE };
+    case 'unreserve':
+      return { risk: RISKS.bad };
     case 'revoke':
       return previewRevocation(action, snapshot, requests);
     case 'take': {

@@ -4,19 +4,12 @@ import { userName } from '../../kube/access-review.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { isNamespaceMissing } from '../../inspect/surroundings.ts';
 import { invocation } from '../../cli-runtime/output/command-line.ts';
-import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
 import { LockServerQueries } from './lock-server-queries.ts';
-import type {
-  Action,
-  Message,
-  Page,
-  DashboardConfig,
-  SubjectDetails,
-  Problem,
-} from '../shared/messages.ts';
+import type { Action, Message, Page, DashboardConfig, SubjectDetails } from '../shared/messages.ts';
 import { factsOf, pageOf } from './page.ts';
+import { Permissions, ProblemButtons } from './permissions.ts';
 import { queuePage, waitersOf } from './queue-page.ts';
 import { parseSubject } from './subjects.ts';
 import { readSubjectDetails } from './pod-context.ts';
@@ -46,7 +39,7 @@ export class Dashboard implements Handlers {
     this.#cluster = cluster;
     this.#isReadOnly = isReadOnly;
     this.#namespace = namespace;
-    this.#permissions = new Permissions(cluster.transport);
+    this.#permissions = new Permissions(cluster.transport, cluster.clock);
     this.#dialogs = new Dialogs(cluster, this.#permissions, () => this.#feed);
     this.#servers = new LockServerQueries(cluster, () => this.#feed.snapshot());
     this.#feed = new Feed(cluster, this.#namespace);
@@ -93,12 +86,14 @@ export class Dashboard implements Handlers {
   }
 
   stream(send: (message: Message) => void): () => void {
-    let latest: Message['problems'];
     let isOpen = true;
     let wasConnected = false;
     const sendConfig = (): void => {
       if (isOpen) send({ setting: this.#config() });
     };
+    const buttons = new ProblemButtons(this.#permissions, (problems) => {
+      if (isOpen) send({ problems });
+    });
     sendConfig();
     const unsubscribe = this.#feed.subscribe((message) => {
       send(message);
@@ -106,13 +101,7 @@ export class Dashboard implements Handlers {
       // Look up the user on every reconnect, because they may have logged in with another identity during the outage.
       if (isConnected && !wasConnected) void this.#identify().then(sendConfig);
       wasConnected = isConnected;
-      const { problems } = message;
-      if (!problems || this.#isReadOnly) return;
-      latest = problems;
-      void this.#checkPermissions(problems).then((checked) => {
-        const isNew = checked.some(({ action }) => action?.forbidden !== undefined);
-        if (isNew && latest === problems) send({ problems: checked });
-      });
+      if (!this.#isReadOnly) void buttons.refresh(message.problems, this.#cluster.clock.now());
     });
     return () => {
       isOpen = false;
@@ -129,19 +118,6 @@ export class Dashboard implements Handlers {
     ]);
     this.#user = user ?? this.#user;
     this.#isNamespaceMissing = isMissing;
-  }
-
-  /**
-   * Marks each action for which the user lacks a permission. The access reviews need extra requests. So the page first
-   * receives the problems without these marks, and then the result of this method.
-   */
-  #checkPermissions(problems: readonly Problem[]): Promise<Problem[]> {
-    return Promise.all(
-      problems.map(async (problem) => {
-        const { action } = problem;
-        return action ? { ...problem, action: await this.#permissions.check(action) } : problem;
-      }),
-    );
   }
 
   async handle({ method, path, body }: ApiRequest): Promise<unknown> {

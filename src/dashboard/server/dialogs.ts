@@ -15,9 +15,11 @@ import { runResize } from '../../admin/commands/resize/run.ts';
 import { runRevoke } from '../../admin/commands/revoke/run.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { messageText } from '../../cli-runtime/output/command-line.ts';
-import { actionsOf, type Permissions } from './actions.ts';
+import { actionsOf } from './actions.ts';
 import { deletePod } from './delete-pod.ts';
+import { endReservation } from './end-reservation.ts';
 import type { Feed } from './feed.ts';
+import type { Permissions } from './permissions.ts';
 import {
   nameInLock,
   type Action,
@@ -27,6 +29,7 @@ import {
   type PendingRelease,
 } from '../shared/messages.ts';
 import { lockNamed, previewAction } from './action-preview.ts';
+import { isLeaseholdError } from '../../util/errors.ts';
 import { messageOfError } from '../../util/message.ts';
 
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
@@ -45,6 +48,17 @@ const EXPIRED: RepairOutcome = {
  * (`next`). The dashboard may replace all other rows with its own preview.
  */
 const KEPT_FACTS: ReadonlySet<string> = new Set(['shared with', 'next']);
+
+/** The codes of errors after which a write has certainly had no effect. */
+const REJECTIONS: ReadonlySet<string> = new Set([
+  'FORBIDDEN',
+  'UNAUTHORIZED',
+  'INVALID_ARGUMENT',
+  'FOREIGN_LEASE',
+  'UNREADABLE_RECORD',
+  'NAMESPACE_NOT_FOUND',
+  'NAMESPACE_TERMINATING',
+]);
 
 type Values = Readonly<Record<string, string>>;
 
@@ -86,10 +100,12 @@ export class Dialogs {
       (result): RepairOutcome => ({
         // A session that was revoked already may still have had locks to free.
         isDone: result === 0 && (!run.wasAlreadySo || action.repair === 'revoke'),
+        isUnknown: run.hasLostTrack,
         said: run.said,
       }),
       (error: unknown): RepairOutcome => ({
         isDone: false,
+        isUnknown: run.mayHaveActed(error),
         said: [...run.said, messageText(messageOfError(error))],
       }),
     );
@@ -200,7 +216,7 @@ export class Dialogs {
 }
 
 async function perform(action: Action, values: Values, run: DialogRun): Promise<number> {
-  const { repair, target, attempt, namespace } = action;
+  const { repair, target, attempt, stated, namespace } = action;
   const { reason = '', permits = '' } = values;
   const flags: RepairFlags = { namespace, dialog: (work) => work(run) };
   switch (repair) {
@@ -214,7 +230,11 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
     case 'resign':
       return runResign(target, flags);
     case 'resize':
-      return runResize(target, { ...flags, permits });
+      return runResize(target, { ...flags, permits, ...(stated && { stated }) });
+    case 'unreserve':
+      return endReservation(run, action);
+    case 'rewind':
+      return runPause(target, { ...flags, rewind: true }, false);
     case 'pause':
     case 'resume':
       return runPause(target, { ...flags, reason }, repair === 'pause');
@@ -238,6 +258,10 @@ class DialogRun extends RepairRun {
   readonly prompt = Promise.withResolvers<RepairPrompt>();
   /** Whether somebody else had made the change before. */
   wasAlreadySo = false;
+  /** Whether the Lease was deleted after the repair had stored a request in it. */
+  hasLostTrack = false;
+  #isConfirmed = false;
+  #hasActed = false;
   readonly #answer = Promise.withResolvers<boolean>();
   #facts: RepairPrompt['facts'] = [];
   #output: string[] = [];
@@ -258,7 +282,17 @@ class DialogRun extends RepairRun {
     return this.#kept;
   }
 
+  /**
+   * Whether the repair may have taken effect before it failed with this error. Only a rejection of its first write
+   * proves the opposite. A repair prints a line or writes an Event after each change.
+   */
+  mayHaveActed(error: unknown): boolean {
+    const isRejection = isLeaseholdError(error) && REJECTIONS.has(error.code);
+    return this.#isConfirmed && (!isRejection || this.#hasActed || this.#output.length > 0);
+  }
+
   answer(isYes: boolean, { reason }: Values = {}): void {
+    this.#isConfirmed = isYes;
     this.#reason = reason;
     this.#answer.resolve(isYes);
   }
@@ -267,6 +301,11 @@ class DialogRun extends RepairRun {
     const reason = this.#reason ?? given;
     checkReason(reason);
     return reason;
+  }
+
+  override note(...event: Parameters<RepairRun['note']>): Promise<boolean> {
+    this.#hasActed = true;
+    return super.note(...event);
   }
 
   override line(text = ''): void {
@@ -297,6 +336,7 @@ class DialogRun extends RepairRun {
   }
 
   override report({ result, asked = [], kept }: Report): Promise<void> {
+    this.hasLostTrack = result === 'missing' && this.#hasActed;
     this.wasAlreadySo = result === 'already';
     this.#kept = kept ?? asked;
     return Promise.resolve();

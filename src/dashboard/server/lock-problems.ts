@@ -6,6 +6,7 @@ import type { HolderView, LockView } from '../../inspect/views.ts';
 import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { parseTimestamp, type Problem, type UnreadableEntry } from '../shared/messages.ts';
 import { actionOn, deletePod, removeEntry } from './actions.ts';
+import { remedyAction } from './remedy-action.ts';
 
 const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
   'session-silent': 'deserted',
@@ -43,16 +44,18 @@ export function presentLockProblem(
   const state = LOCK_STATES[kind];
   if (kind === 'holder-unreadable') return { state, ...unreadable(view, damage) };
   const holder = view.holders.find(({ attempt }) => attempt === entry?.id);
-  if (!holder || kind === 'reserved' || kind === 'lower-limit') return { state };
-  if (kind === 'held-long') return { state, ...heldLong(view, holder) };
-  const revokes = remedy.some(({ command }) => command?.[1] === 'revoke');
+  if (holder && kind === 'held-long') return { state, ...heldLong(view, holder) };
+  const waiter = kind === 'unexplained' ? entry?.holder : undefined;
+  const action =
+    waiter?.kind === 'process' && waiter.pod !== null
+      ? deletePod(view.namespace, waiter.pod, { waitsFor: view.name })
+      : remedyAction(remedy, view, entry?.id);
+  // Such a cause starts with the holder's name, which must not be capitalized.
+  const startsWithName = kind.startsWith('session-') || kind === 'holder-newer';
   return {
     state,
-    // The cause starts with the holder's name, which must not be capitalized.
-    sentence: `${causeText(problem, now)}.`,
-    ...(revokes && {
-      action: actionOn('revoke', { namespace: view.namespace, lease: holder.session }),
-    }),
+    ...(startsWithName && { sentence: `${causeText(problem, now)}.` }),
+    ...(action && { action }),
   };
 }
 

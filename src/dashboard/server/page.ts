@@ -6,7 +6,8 @@ import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, View } from '../../inspect/views.ts';
-import { Diagnosis } from '../../inspect/diagnosis.ts';
+import { needsAttention } from '../../diagnosis/problem.ts';
+import { Diagnosis, type LeaseProblem } from '../../inspect/diagnosis.ts';
 import { advice } from '../../admin/output/advice.ts';
 import { describePodCommand } from '../../admin/output/pod-advice.ts';
 import { actionsOf, breakDeadlock } from './actions.ts';
@@ -57,7 +58,7 @@ export function pageOf(
     spans: spansOf(changes, view),
     waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
     queue: queuePage(waiters, query),
-    advice: facts && view ? advice(view, diagnosis.of(facts), snapshot.at) : [],
+    advice: facts && view ? advice(view, forTerminal(diagnosis.of(facts)), snapshot.at) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
     shards,
@@ -65,6 +66,12 @@ export function pageOf(
     ...(subject.kind === 'pod' && { advice: [{ command: describePodCommand(subject) }] }),
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
+}
+
+/** The top of the page has the first problem with its remedy. It is repeated only if there is a command to copy. */
+function forTerminal(problems: readonly LeaseProblem[]): LeaseProblem[] {
+  const first = problems.find((one) => needsAttention(one));
+  return problems.filter((one) => one !== first || one.remedy.some(({ command }) => command));
 }
 
 function statusOf(

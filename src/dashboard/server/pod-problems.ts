@@ -5,8 +5,9 @@ import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
-import { keyOf, sentenceOf, type Problem, type Subject } from '../shared/messages.ts';
-import { deleteLockingPod } from './actions.ts';
+import { keyOf, sentenceOf, type Action, type Problem, type Subject } from '../shared/messages.ts';
+import { deleteLockingPod, deletePod } from './actions.ts';
+import { remedyAction } from './remedy-action.ts';
 
 /** Finds the problems of Pod locks. Pods with the same problem, such as the replicas of a Deployment, share one entry. */
 export function podProblems(snapshot: Snapshot): Problem[] {
@@ -35,7 +36,7 @@ function problemOf(
   snapshot: Snapshot,
 ): Problem {
   const { lock, problem } = found;
-  const { kind, pod, cause, remedy, label, severity, isFixedByDeletion } = problem;
+  const { kind, pod, cause, remedy, label, severity } = problem;
   const key = confirmationKey(problem);
   const subject = subjectOf(found);
   const others = rest.map((one) => podText(one.problem.pod, subject.namespace));
@@ -44,7 +45,7 @@ function problemOf(
     ...(others.length > 0 ? [`The same applies to ${listed(others, 2)}.`] : []),
     ...(waiting > 0 ? [`${String(waiting)} waiting.`] : []),
   ];
-  const canDelete = lock && isFixedByDeletion;
+  const action = actionOf(found);
   return {
     ...subject,
     id,
@@ -60,8 +61,20 @@ function problemOf(
       attempt: lock?.record?.holders.find((entry) => podOfEntry(entry)?.uid === pod.uid)?.id,
     },
     affected: affected.join(' '),
-    ...(canDelete && { action: deleteLockingPod(pod, lock) }),
+    ...(action && { action }),
   };
+}
+
+/** The other problems need a change of a template, a node or a controller, which no button can make. */
+function actionOf({ lock, problem }: LocatedProblem): Action | undefined {
+  const { kind, pod, remedy, isFixedByDeletion } = problem;
+  if (kind === 'lock-lost' || kind === 'orphaned') {
+    const lockingPod = { uid: pod.uid, lockNamespace: lock?.namespace ?? pod.namespace };
+    return deletePod(pod.namespace, pod.name, { lockingPod });
+  }
+  if (!lock) return undefined;
+  if (kind === 'paused' || kind === 'holder-copied') return remedyAction(remedy, lock);
+  return isFixedByDeletion ? deleteLockingPod(pod, lock) : undefined;
 }
 
 function waitingCount({ namespace, name }: PodLockState, snapshot: Snapshot): number {

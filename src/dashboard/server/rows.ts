@@ -27,6 +27,7 @@ import {
   keyOf,
   parseTimestamp,
   nameInLock,
+  unfinishedText,
   type Kind,
   type Row,
   type ServicePods,
@@ -189,7 +190,7 @@ function lockCells(view: LockView): Cells {
   return {
     state: WORDS[state] ?? state,
     who: holderSummary(view),
-    until: podLock && !view.permits ? podHoldText(podLock) : undefined,
+    note: podLock && !view.permits ? podHoldText(podLock) : undefined,
     since: holders.length === 1 ? parseTimestamp(holders[0]?.since) : null,
     waiting,
     waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
@@ -202,8 +203,8 @@ function lockCells(view: LockView): Cells {
 
 /** Returns the name of the only holder, or a summary of several holders. */
 function holderSummary(view: LockView): string {
-  const { permits, holders, mode } = view;
-  if (permits) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
+  const { permits, holders, mode, paused } = view;
+  if (permits && !paused) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
   const [first, ...others] = holders;
   if (!first) return '';
   if (isGroup(view)) return counted(holders.length, 'member');
@@ -233,6 +234,7 @@ function jobCells(view: ScheduleView): Cells {
   return {
     state: state === 'idle' && hasFailed ? 'failed' : (WORDS[state] ?? state),
     who: (run ?? last)?.process ?? '',
+    note: unfinishedText(view),
     since: parseTimestamp(state === 'paused' ? pausedSince : (run ?? last)?.began),
     // After the death of its process, nothing shows that another one will run the job.
     nextRun:

@@ -3,7 +3,7 @@ import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Problem } from '../shared/messages.ts';
-import { hasEnded, resolvedText } from './resolution.ts';
+import { resolutionOf } from './resolution.ts';
 import { rowsOf } from './rows.ts';
 import type { PodContext } from './pod-context.ts';
 import { findProblems } from './problems.ts';
@@ -22,6 +22,8 @@ export class ViewModel {
   readonly #confirmation = new Confirmation();
   /** The problems that have recently left the list, oldest first. */
   readonly #unlisted = new Map<string, { readonly problem: Problem; readonly since: number }>();
+  #found: readonly Problem[] = [];
+  /** `#found`, and then the problems that have recently ended. */
   #problems: readonly Problem[] = [];
   #checkedAt = -Infinity;
 
@@ -61,19 +63,18 @@ export class ViewModel {
     const all = findProblems(snapshot, podContext);
     const found = this.#confirmation.filter(all, at, (one) => one.confirmationKey);
     // There are no updates while no page is open, so the previous problems may have ended long ago.
-    const previous = at - this.#checkedAt > SHOW_RESOLVED_MS ? [] : this.#problems;
+    const previous = at - this.#checkedAt > SHOW_RESOLVED_MS ? [] : this.#found;
+    this.#found = found;
     this.#checkedAt = at;
-    for (const problem of previous) {
-      if (problem.tone !== 'good') this.#unlisted.set(problem.id, { problem, since: at });
-    }
+    for (const problem of previous) this.#unlisted.set(problem.id, { problem, since: at });
     for (const { id } of all) this.#unlisted.delete(id);
     for (const [id, { since }] of this.#unlisted) {
       if (at - since > SHOW_RESOLVED_MS) this.#unlisted.delete(id);
     }
     const diagnosis = new Diagnosis(snapshot, podContext.restarts);
-    const resolved = [...this.#unlisted.values()]
-      .filter(({ problem }) => hasEnded(problem, diagnosis))
-      .map(({ problem, since }) => markResolved(problem, since, snapshot));
+    const resolved = [...this.#unlisted.values()].flatMap(({ problem, since }) =>
+      afterRecovery(problem, since, diagnosis),
+    );
     const problems = [...found, ...resolved];
     if (JSON.stringify(problems) === JSON.stringify(this.#problems)) return undefined;
     this.#problems = problems;
@@ -82,10 +83,10 @@ export class ViewModel {
 }
 
 /** The text is rebuilt on every update, because the holder may change again. */
-function markResolved(problem: Problem, since: number, snapshot: Snapshot): Problem {
+function afterRecovery(problem: Problem, since: number, diagnosis: Diagnosis): Problem[] {
   const { action: _, command: _command, isPodProblem: _isPod, ...rest } = problem;
-  const sentence = resolvedText(problem, snapshot);
-  return { ...rest, tone: 'good', state: 'resolved', since, sentence, affected: '', remedy: '' };
+  const resolution = resolutionOf(problem, diagnosis);
+  return resolution ? [{ ...rest, ...resolution, since, affected: '', remedy: '' }] : [];
 }
 
 function isSame(a: Row, b: Row): boolean {
@@ -94,7 +95,7 @@ function isSame(a: Row, b: Row): boolean {
 
 /** Returns rows for the most recently released locks. */
 function freeLocks(rows: Iterable<Row>, at: number): Row[] {
-  const noHolder = { who: '', until: undefined, waiting: 0, waitsSince: undefined };
+  const noHolder = { who: '', note: undefined, waiting: 0, waitsSince: undefined };
   const free = { state: 'released', tone: 'quiet', since: at, ...noHolder } as const;
   return [...rows]
     .filter(({ kind }) => kind === 'lock')

@@ -3,7 +3,7 @@ import type { Action } from './messages.ts';
 
 /** Returns the CLI command that is equivalent to the action. */
 export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
-  const { repair, target, namespace, attempt, tick } = action;
+  const { repair, target, namespace, attempt, tick, stated, owner = '' } = action;
   const which = attempt === undefined ? [] : ['--attempt', attempt];
   const reason = values.reason ? ['--reason', values.reason] : [];
   switch (repair) {
@@ -12,7 +12,11 @@ export function commandOf(action: Action, values: Readonly<Record<string, string
     case 'take':
       return cmd`leasehold release ${target} --force ${which} -n ${namespace}`;
     case 'resize':
-      return cmd`leasehold resize ${target} --permits ${values.permits ?? '1'} -n ${namespace}`;
+      return cmd`leasehold resize ${target} --permits ${values.permits ?? '1'} ${stated === undefined ? [] : ['--stated', stated]} -n ${namespace}`;
+    case 'unreserve':
+      return cmd`leasehold unreserve ${target} --owner ${owner} -n ${namespace}`;
+    case 'rewind':
+      return cmd`leasehold resume ${target} --rewind -n ${namespace}`;
     case 'pause':
       return cmd`leasehold pause ${target} ${reason} -n ${namespace}`;
     case 'trigger':

@@ -6,7 +6,8 @@ import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
 import type { EventList } from '../../inspect/surroundings.ts';
-import type { DeadlockView, EntryView, View } from '../../inspect/views.ts';
+import { unfinishedTicksOf } from '../../inspect/shown-state.ts';
+import type { DeadlockView, EntryView, ScheduleView, View } from '../../inspect/views.ts';
 import { counted } from '../../util/text.ts';
 
 /** Messages between the server of `leasehold dashboard` and its page. Times are milliseconds since the epoch. */
@@ -58,8 +59,8 @@ export interface Row extends Subject {
   readonly who: string;
   readonly since: number | null;
   readonly waiting: number;
-  /** For a lock that one Pod holds by its label: how long the Pod holds it, such as `until it ends`. */
-  readonly until?: string | undefined;
+  /** Follows `who`: how long a Pod holds the lock by its label, or how many ticks of a job are unfinished. */
+  readonly note?: string | undefined;
   /** Locks only: when the oldest waiter started to wait. */
   readonly waitsSince?: number | undefined;
   /** Jobs only: when the job is next due. Undefined while the job is paused. */
@@ -104,7 +105,17 @@ export interface ProblemOrigin {
 }
 
 export type Repair =
-  'ask' | 'take' | 'revoke' | 'resign' | 'pause' | 'resume' | 'trigger' | 'resize' | 'delete-pod';
+  | 'ask'
+  | 'take'
+  | 'revoke'
+  | 'unreserve'
+  | 'resign'
+  | 'pause'
+  | 'resume'
+  | 'rewind'
+  | 'trigger'
+  | 'resize'
+  | 'delete-pod';
 
 /** An operation that the page offers as a button. */
 export interface Action {
@@ -116,6 +127,12 @@ export interface Action {
   readonly attempt?: string;
   /** For `trigger`: the tick to run again, in RFC 3339 format. */
   readonly tick?: string;
+  /** For `resize`: the configured number of permits that the change overrides. Programs may have different ones. */
+  readonly stated?: string;
+  /** For `resize`: the number of permits that the dialog suggests. */
+  readonly permits?: string;
+  /** For `unreserve`: the owner of the reservation `attempt`. */
+  readonly owner?: string;
   /**
    * For `delete-pod`: the lock that the Pod has held for too long. If the Pod has released this lock in the meantime,
    * the deletion is skipped.
@@ -321,6 +338,8 @@ export interface Risk {
 
 export interface RepairOutcome {
   readonly isDone: boolean;
+  /** Set if the repair has ended with an error, but may have taken effect. */
+  readonly isUnknown?: boolean;
   readonly said: readonly string[];
   readonly watch?: PendingRelease | undefined;
   /** Set if the dialog was confirmed too late. */
@@ -419,6 +438,13 @@ export function nameInLock(party: HolderFields, namespace: string): string {
 export function permitsInUse({ held, limit }: { held: number; limit: number }): string {
   const verb = held === 1 || limit === 1 ? 'is' : 'are';
   return `${String(held)} of ${counted(limit, 'permit')} ${verb} in use`;
+}
+
+/** Such as `8 unfinished ticks`. Undefined if the job has none. */
+export function unfinishedText(job: ScheduleView): string | undefined {
+  const count = unfinishedTicksOf(job).length + job.forgottenTicks;
+  if (count === 0) return undefined;
+  return `${job.forgottenTicks > 0 ? 'at least ' : ''}${counted(count, 'unfinished tick')}`;
 }
 
 /** Turns a message into a sentence. */

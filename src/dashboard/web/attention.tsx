@@ -16,6 +16,7 @@ import {
   query,
   rows,
   config,
+  problemByKey,
   problems,
   selectedNamespace,
 } from './store.ts';
@@ -56,6 +57,7 @@ export function Attention() {
               Show {all.length - shown.length} more
             </button>
           )}
+          {open > 0 && !isSearch && <OtherSlowQueues />}
         </section>
       )}
     </div>
@@ -98,21 +100,47 @@ function NoProblems() {
     );
   }
   const seconds = Math.max(0, Math.round((now.value - since) / 1_000));
-  const slow = slowest([...rows.value.values()].filter(isInSelectedNamespace), now.value);
   const verdict = `Nothing is stuck${selectedNamespace.value && ` in namespace ${selectedNamespace.value}`}.`;
+  const slow = slowLocks();
   return (
     <p class="calm">
       {slow.length === 0 ? <State tone="good">{verdict}</State> : verdict}{' '}
+      <SlowQueues slow={slow} />
+      Checked {seconds} s ago.
+    </p>
+  );
+}
+
+/** The locks with a slow queue, except those that are listed as problems. */
+function slowLocks(): Row[] {
+  const slow = slowest([...rows.value.values()].filter(isInSelectedNamespace), now.value);
+  return slow.filter((row) => !problemByKey.value.has(keyOf(row)));
+}
+
+function OtherSlowQueues() {
+  const slow = slowLocks();
+  return (
+    slow.length > 0 && (
+      <p class="calm">
+        Slow queues. <SlowQueues slow={slow} />
+      </p>
+    )
+  );
+}
+
+function SlowQueues({ slow }: { slow: readonly Row[] }) {
+  const others = slow.length - MAX_SLOW_LOCKS;
+  return (
+    <>
       {slow.slice(0, MAX_SLOW_LOCKS).map((row) => (
         <span key={keyOf(row)}>
           <a href={hashOf(row)}>{printable(row.name)}</a>: {waitText(row.waiting)}{' '}
           {spanText(row.waitsSince ?? now.value, now.value)}.{' '}
         </span>
       ))}
-      {slow.length > MAX_SLOW_LOCKS &&
-        `${numberText(slow.length - MAX_SLOW_LOCKS)} more locks have a queue. `}
-      Checked {seconds} s ago.
-    </p>
+      {others > 0 &&
+        `${numberText(others)} more ${others === 1 ? 'lock has' : 'locks have'} a queue. `}
+    </>
   );
 }
 

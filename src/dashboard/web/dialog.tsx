@@ -83,7 +83,7 @@ export function Dialog() {
 function RepairDialog({ first }: { first: Action }) {
   const box = useRef<HTMLDialogElement>(null);
   const [action, setAction] = useState(first);
-  const [values, setValues] = useState<Values>({});
+  const [values, setValues] = useState<Values>(first.permits ? { permits: first.permits } : {});
   const { question, outcome, isBusy, look, confirm } = useRepair(action);
   const field = FIELDS[action.repair];
   const needsInput = field?.isNeededForPreview === true && !question;
@@ -205,12 +205,18 @@ function useRepair(action: Action) {
   const decline = (id: string | undefined): void => {
     if (id !== undefined) void request(['repairs', id], { isYes: false }).catch(() => undefined);
   };
-  const whileBusy = async (work: (isCurrent: () => boolean) => Promise<void>): Promise<void> => {
+  const whileBusy = async (
+    work: (isCurrent: () => boolean) => Promise<void>,
+    isConfirmation = false,
+  ): Promise<void> => {
     const mine = generation.current;
     const isCurrent = (): boolean => generation.current === mine;
     setBusy(true);
     await work(isCurrent).catch((error: unknown) => {
-      if (isCurrent()) setOutcome({ isDone: false, said: [textOf(error)] });
+      const text = textOf(error);
+      // Without a response, the server may have carried out the confirmation. A restarted one has rejected it.
+      const isUnknown = isConfirmation && text !== RESTARTED;
+      if (isCurrent()) setOutcome({ isDone: false, isUnknown, said: [text] });
     });
     if (isCurrent()) setBusy(false);
   };
@@ -244,7 +250,7 @@ function useRepair(action: Action) {
         open.current = undefined;
         const next = await request<RepairOutcome>(['repairs', id], { isYes: true, values });
         if (isCurrent()) setOutcome(next);
-      }),
+      }, true),
   };
 }
 
@@ -320,13 +326,15 @@ function Preview({ question, command }: { question: RepairPrompt; command: strin
   );
 }
 
-function Result({ outcome: { isDone, said, watch } }: { outcome: RepairOutcome }) {
+function Result({ outcome: { isDone, isUnknown, said, watch } }: { outcome: RepairOutcome }) {
   if (watch) return <ReleaseProgress watch={watch} />;
+  const heading = isDone ? 'Done' : isUnknown ? 'Outcome unknown' : 'Not done';
   return (
     <div role="status">
       <p>
-        <State tone={isDone ? 'good' : 'warn'}>{isDone ? 'Done' : 'Not done'}</State>
+        <State tone={isDone ? 'good' : 'warn'}>{heading}</State>
       </p>
+      {isUnknown && <p>The action may have taken effect. Check that before you repeat it.</p>}
       <Paragraphs texts={said} />
     </div>
   );

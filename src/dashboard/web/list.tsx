@@ -288,7 +288,7 @@ function NextRun({ at }: { at: number }) {
 }
 
 function Line({ row, index, top }: { row: Row; index: number; top: number }) {
-  const { name, kind, namespace, who, until, since, waiting, nextRun, command } = row;
+  const { name, kind, namespace, who, note, since, waiting, nextRun, command } = row;
   const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
     <div role="row" aria-rowindex={index + FIRST_ROW_INDEX} style={{ top: `${String(top)}px` }}>
@@ -306,7 +306,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
       </span>
       <span role="cell" class="who">
         {printable(who)}
-        {until !== undefined && <small> {until}</small>}
+        {note !== undefined && <small> {note}</small>}
         {command !== undefined && <Copy text={command} label="Copy command" />}
       </span>
       <span role="cell" class="age">

@@ -33,13 +33,14 @@ export function LockSection({
   queue,
   restarts,
 }: { view: LockView } & Pick<Page, 'queue' | 'restarts'>) {
-  const { holders, permits, probableHolders } = view;
+  const { holders, permits, probableHolders, paused } = view;
   // A lock server truncates the list of holders, so use the total that it reports.
   const { holding = holders.length } = view;
   return (
     <>
       <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
-        {permits && (
+        {paused && <p>The lock is paused. Holders keep it, and nobody else can acquire it.</p>}
+        {permits && !paused && (
           <p>
             {permitsInUse(permits)}
             {permits.resized && `; its clients are configured with ${String(permits.stated)}`}.
@@ -112,6 +113,8 @@ function ProcessHolder({ view: holder, lock, restart }: HolderProps) {
         ],
         ['lockDelay', holder.lockDelaySeconds > 0 && durationText(holder.lockDelaySeconds)],
         ['fence', fencingToken],
+        // The buttons name the attempt if a process holds the lock more than once.
+        ['attempt', lock.holders.length > 1 && holder.attempt],
         [
           permits === null ? 'holds as' : 'holds',
           permits === null ? reader : counted(permits, 'permit'),

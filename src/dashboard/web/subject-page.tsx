@@ -1,3 +1,4 @@
+import type { TargetedMouseEvent } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { processName } from '../../diagnosis/holder/name.ts';
 import {
@@ -106,7 +107,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
     <article>
       <a href="#/">← All</a>
       <div class="title">
-        <h1 ref={heading} tabIndex={-1}>
+        <h1 ref={heading} tabIndex={-1} title={printable(name)}>
           {printable(name)}
         </h1>
         {(kind !== 'pod' || problem) && <State tone={tone}>{state}</State>}
@@ -249,8 +250,18 @@ function useNextHolders(page: Page | undefined): readonly HolderView[] {
  */
 function isOutdated({ kind, tone, action }: Problem, { view, actions }: Page): boolean {
   if (kind !== 'lock' || tone === 'good') return false;
-  const isGone = action?.repair === 'delete-pod' && actions.length > 0;
-  return !view || (isGone && !actions.some(({ target }) => target === action.target));
+  if (!view) return true;
+  if (action?.attempt !== undefined && actions.length > 0)
+    return !actions.some(({ attempt }) => attempt === action.attempt);
+  const isOfHolder = action?.repair === 'delete-pod' && !isOfOtherPod(action);
+  return (
+    isOfHolder && actions.length > 0 && !actions.some(({ target }) => target === action.target)
+  );
+}
+
+/** Whether the Pod to delete only waits for the lock, or has lost it. */
+function isOfOtherPod({ lock, waitsFor, lockingPod }: CheckedAction): boolean {
+  return lock === undefined && (waitsFor ?? lockingPod) !== undefined;
 }
 
 /** Disruptive actions. Their buttons are hidden in the "More" menu unless the object has a problem. */
@@ -281,7 +292,7 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
           <ActionButton key={JSON.stringify(action)} action={action} />
         ))}
       {last.length > 0 && (
-        <details>
+        <details onClick={closeAfterChoice}>
           <summary>{main || last.length < others.length ? 'More' : 'Actions'}</summary>
           {last.map((action) => (
             <ActionButton key={JSON.stringify(action)} action={action} />
@@ -290,6 +301,14 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
       )}
     </div>
   );
+}
+
+/** An open menu would aim the same button at the next holder. */
+function closeAfterChoice({ target, currentTarget }: TargetedMouseEvent<HTMLDetailsElement>): void {
+  if (!(target instanceof HTMLButtonElement)) return;
+  currentTarget.open = false;
+  // The dialog returns the focus to the element that had it, which must still be visible.
+  currentTarget.querySelector('summary')?.focus();
 }
 
 /** Shows the cycle of a deadlock: each process waits for a lock that the next one holds. */

@@ -3,10 +3,14 @@ import { durationText } from '../../util/text.ts';
 import { editClause } from '../holder/name.ts';
 import { holderRemedy } from '../holder/remedy.ts';
 import type { LockProblem } from './lock-problem.ts';
-import { waitingText, type ObservedLock } from './observed-lock.ts';
+import { mayBeAlive, waitingText, type ObservedLock } from './observed-lock.ts';
+
+/** A reservation never expires, so the TTL of its waiter says nothing about how long a wait is normal. */
+const MAX_WAIT_MS = 300_000;
 
 /** Returns a note for each reservation, the oldest first, because that one is the most likely to be forgotten. */
 export function reservationNotes(lock: ObservedLock, now: number): LockProblem[] {
+  const isBlocking = lock.queue.some(mayBeAlive) && now - (lock.movedAt ?? now) > MAX_WAIT_MS;
   return lock.holders
     .flatMap((entry) => {
       const { holder, state, mode, since = now } = entry;
@@ -15,7 +19,7 @@ export function reservationNotes(lock: ObservedLock, now: number): LockProblem[]
       const age = durationText(Math.max(0, now - since) / 1_000);
       return {
         kind: 'reserved',
-        severity: holder.edit ? 'warning' : 'info',
+        severity: holder.edit || isBlocking ? 'warning' : 'info',
         since,
         entry,
         cause: `${what} was reserved by ${reservedByText(holder)} ${age} ago${editClause(holder)}${holder.edit ? ';' : ', and'} ${waitingText(lock)}`,

@@ -206,7 +206,10 @@ async function holdingPod(namespace = 'default'): Promise<void> {
 beforeAll(async () => {
   if (!BROWSER.isMet) return undefined;
   await buildPage(folder('page'));
-  browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  browser = await chromium.launch({
+    executablePath: CHROMIUM,
+    args: ['--no-sandbox', '--disable-background-networking'],
+  });
   return () => browser.close();
 });
 
@@ -366,6 +369,9 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Close' }).click();
     await page.getByText('No waiters.').waitFor();
     const last = first.lock('invoices').acquire();
+    // The menu has closed, because its button now aims at another holder.
+    expect(await take.count()).toBe(0);
+    await page.getByText('More', { exact: true }).click();
     await take.click();
     await dialog.getByText('Equivalent command').click();
     await dialog.getByText(/^leasehold release invoices --force --attempt /).waitFor();
@@ -577,6 +583,41 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(await dialog.getByRole('button').allInnerTexts()).toEqual(['Close', 'Request release']);
   });
 
+  it('calls the outcome unknown if the response to a confirmation is lost', async () => {
+    const job = await startJob('report');
+    await page.getByRole('button', { name: 'Pause' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('Scheduled runs are skipped').waitFor();
+    await page.route('**/repairs/*', (route) => route.fetch().then(() => route.abort()));
+    await dialog.getByRole('button', { name: 'Pause' }).click();
+    await dialog.getByText('Outcome unknown').waitFor();
+    expect(await job.status()).toMatchObject({ paused: true });
+  });
+
+  it('pauses, resumes and raises a semaphore whose programs have different limits', async () => {
+    await (await client('old')).semaphore('gpus', { permits: 1 }).acquire();
+    const next = (await client('new')).semaphore('gpus', { permits: 4 }).acquire();
+    await open('gpus');
+    await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+    const dialog = page.getByRole('dialog');
+    const press = async (name: string, permits?: string): Promise<void> => {
+      await page.getByRole('button', { name }).click();
+      if (permits !== undefined) {
+        await dialog.getByRole('textbox').fill(permits);
+        await dialog.getByRole('button', { name: 'Continue' }).click();
+      }
+      await dialog.getByRole('button', { name }).click();
+      await dialog.getByText('Done', { exact: true }).waitFor();
+      await dialog.getByRole('button', { name: 'Close' }).click();
+    };
+    await press('Change permits', '0');
+    await page.locator('.title').getByText('paused').waitFor();
+    await press('Resume');
+    await page.locator('.title').getByText('held').waitFor();
+    await press('Change permits', '4');
+    expect((await next).valid).toBe(true);
+  });
+
   it('says that the dashboard was restarted, and recovers when its new address is opened', async () => {
     const port = Number(new URL(dashboard.address).port);
     await dashboard[Symbol.asyncDispose]();
@@ -760,6 +801,7 @@ needs(BROWSER).describe('the dashboard', () => {
         `(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)(document.querySelector('${selector}'))`,
       );
     await open(name);
+    expect((await page.locator('h1').boundingBox())?.height).toBeLessThan(100);
     await page.getByText('More', { exact: true }).click();
     expect(await overflow('html')).toBe(0);
     await page.getByRole('button', { name: /^Take from a reservation/ }).click();
@@ -808,6 +850,8 @@ needs(BROWSER).describe('the dashboard', () => {
   it('mentions a lock with a wait of a few seconds, but does not report the lock as stuck', async () => {
     await contend(0.4, { invoices: ['first', 'second'] });
     await page.getByText(/^Nothing is stuck\. invoices: 1 waiting for [2-5]\ds\./).waitFor();
+    await lockState();
+    await page.getByText(/^Slow queues\. invoices: 1 waiting for/).waitFor();
   });
 
   it('names all locks of a deadlock, and marks each as deadlocked in the list', async () => {

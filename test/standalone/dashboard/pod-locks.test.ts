@@ -70,7 +70,7 @@ describe("Pod locks in the dashboard's list", () => {
   it('names the holding Pod, counts and finds all waiting Pods, and hides the sessions of Pods', () => {
     const rows = rowsOf(snapshotOf(held(), [pod('holder', RUNNING), ...backlog(300)]));
     expect(rows).toMatchObject([
-      { state: 'held', who: 'Pod holder', until: 'until it ends', waiting: 300 },
+      { state: 'held', who: 'Pod holder', note: 'until it ends', waiting: 300 },
     ]);
     expect(search(rows, 'backup-299')).toEqual(rows);
   });
@@ -162,6 +162,13 @@ describe("Pod locks in the dashboard's problem list", () => {
     'not-processed': ['not processed', [], pod('a')],
   } satisfies Record<string, [string, Lease[], ...LockingPod[]]>;
 
+  const OTHER_TARGETS: Partial<Record<keyof typeof cases, string>> = {
+    orphaned: 'a',
+    'lock-lost': 'a',
+    'holder-copied': 'database',
+    paused: 'database',
+  };
+
   it.for(POD_LOCK_PROBLEM_KINDS)('explains the problem %s once, with its remedy', (kind) => {
     const [state, leases, ...pods] = cases[kind];
     const [{ problem } = {}] = snapshotOf(leases, pods).podLocks.problems();
@@ -169,8 +176,8 @@ describe("Pod locks in the dashboard's problem list", () => {
     const found = problemsOf(leases, ...pods);
     expect(found).toMatchObject([{ state, remedy: problem?.remedy[0].text, isPodProblem: true }]);
     expect(found[0]?.sentence).toContain(problem?.cause.slice(1));
-    const offersDelete = /^holder-(unschedulable|not-ready|not-working)$/.test(kind);
-    expect(found[0]?.action?.target).toBe(offersDelete ? 'holder' : undefined);
+    const isOfHolder = /^holder-(unschedulable|not-ready|not-working)$/.test(kind);
+    expect(found[0]?.action?.target).toBe(isOfHolder ? 'holder' : OTHER_TARGETS[kind]);
   });
 
   it('shows a lost lock only once the watch of Pods has had time to catch up', () => {

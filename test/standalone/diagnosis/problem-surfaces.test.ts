@@ -243,7 +243,29 @@ it.each([
     model.updateProblems(snapshotOf(...leases), EMPTY_POD_CONTEXT)?.map((one) => one.state);
   expect(states(before)).toHaveLength(1);
   expect(states(after)).toEqual([]);
-  expect(states([])).toEqual(['resolved']);
+  // A lock without a Lease is free, but a job without one does not run.
+  expect(states([])).toEqual(before === CASES.failing ? undefined : ['resolved']);
+});
+
+it('ls and describe call a paused lock paused, and do not take it for a semaphore', () => {
+  const paused = { 'leasehold.dev/permits': 'limit=0 stated=1' };
+  for (const entries of [paused, { ...paused, ...holder() }]) {
+    const snapshot = snapshotOf(lock('x', entries), A);
+    expect(listed(snapshot, 'lock')[1]).toContain(' paused ');
+    expect(described(snapshot)).toContainEqual(expect.stringMatching(/^State +paused$/));
+    expect(described(snapshot).join('\n')).not.toMatch(/permit/i);
+  }
+});
+
+it('doctor reports a reservation that has blocked a waiter with a long TTL for five minutes', () => {
+  const stuckAfter = (seconds: number) => {
+    const entries = {
+      ...holder('a-1', OF_ALICE),
+      ...waiter('b-1', { ttl: 300, since: ago(seconds) }),
+    };
+    return checkStuck(snapshotOf(lock('x', entries), RESERVED, B))[0]?.level;
+  };
+  expect([stuckAfter(299), stuckAfter(301)]).toEqual(['good', 'warning']);
 });
 
 it('a lock server inside an embedded API server needs no replicas', () => {
@@ -318,6 +340,9 @@ describe('a reservation', () => {
     expect(new Diagnosis(snapshot).of(facts).flatMap(({ remedy }) => remedy)).toMatchObject([
       { command: ['leasehold', 'unreserve', 'x', '--owner', 'alice', '-n', facts.namespace] },
     ]);
-    expect(actionsOf(snapshot.view(facts))).toMatchObject([{ repair: 'take', isInMoreMenu: true }]);
+    expect(actionsOf(snapshot.view(facts))).toMatchObject([
+      { repair: 'unreserve', owner: 'alice', isInMoreMenu: true },
+      { repair: 'take', isInMoreMenu: true },
+    ]);
   });
 });

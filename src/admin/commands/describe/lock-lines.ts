@@ -5,7 +5,7 @@ import { MAX_POD_PROBLEMS } from '../../output/advice.ts';
 import { hangingLines } from '../../../cli-runtime/output/wrapped.ts';
 import { metadataText, modeText } from '../../../cli-runtime/output/holder-text.ts';
 import { isGroup } from '../../../inspect/lock-kinds.ts';
-import { lockState } from '../../../inspect/shown-state.ts';
+import { lockState, semaphorePermits } from '../../../inspect/shown-state.ts';
 import { paintStdout } from '../../../cli-runtime/output/paint.ts';
 import { listPodsCommand, podHolderFields, unlistedPodsText } from '../../output/pod-lines.ts';
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
@@ -128,7 +128,8 @@ function holderFields(view: HolderView, namespace: string, context: DescribeCont
 
 /** Returns the output fields that count the holders of a semaphore, a group or a read lock. */
 function holdersFields(view: LockView): Field[] {
-  const { mode, permits, holders, holding = holders.length } = view;
+  const { mode, holders, holding = holders.length } = view;
+  const permits = semaphorePermits(view);
   if (permits) {
     const { held, limit, stated, resized } = permits;
     const excess =

@@ -1,0 +1,273 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { commandOf } from '../../../src/dashboard/shared/command.ts';
+import type { Action, Repair, SubjectId } from '../../../src/dashboard/shared/messages.ts';
+import { noResponse, type Refused } from '../../../src/kube/outcome.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+import { must } from '../support/world/helpers.ts';
+import { LEASES, Scene } from './scene.ts';
+
+const LOCK = { kind: 'lock', namespace: 'default', lease: 'x' } as const;
+const JOB = { ...LOCK, kind: 'job' } as const;
+const FORBIDDEN: Refused = {
+  kind: 'refused',
+  status: 403,
+  reason: 'Forbidden',
+  message: 'User "on-call" cannot update resource "leases"',
+  causes: [],
+  retryAfter: undefined,
+};
+
+let scene: Scene;
+
+beforeEach(() => {
+  scene = new Scene();
+});
+
+async function button(subject: SubjectId, repair: Repair): Promise<Action> {
+  return must((await scene.page(subject)).actions.find((action) => action.repair === repair));
+}
+
+async function start(call: Promise<unknown>): Promise<void> {
+  call.catch(() => undefined);
+  await scene.advance('2s');
+}
+
+function runJob(name: string, work: () => unknown = () => undefined, options = {}) {
+  const app = scene.app(name);
+  const job = app.leasehold.job('x', { every: '20s', atMost: '3s', ...options });
+  job.run(work).catch(() => undefined);
+  return app;
+}
+
+const hang = () => new Promise(() => undefined);
+const fail = () => Promise.reject(new Error('no paper'));
+
+describe('a job', () => {
+  it.each([0, 2])(
+    'with %i retries stays a problem from its overrun until a process runs it again',
+    async (retries) => {
+      const runner = runJob('a', hang, { retries, backoff: '1s' });
+      await scene.open();
+      await scene.advance('40s');
+      expect(scene.problems).toMatchObject([{ state: 'overrun' }]);
+      expect(scene.problems[0]?.sentence).toContain('atMost (3s)');
+      expect((await scene.page(JOB)).advice).toEqual([]);
+      runner.crash();
+      for (let seconds = 0; seconds < 120; seconds += 2) {
+        await scene.advance('2s');
+        expect(scene.problems).toMatchObject([{ tone: 'warn' }]);
+      }
+      expect([...scene.states]).toEqual(['overrun', 'failed']);
+      runJob('b', undefined, { retries, backoff: '1s' });
+      await scene.advance('1m');
+      expect(scene.problems).toMatchObject([{ state: 'unfinished' }]);
+    },
+  );
+
+  it('keeps the button and the row of its dead run once it is late', async () => {
+    const runner = runJob('a', hang, { every: '5m', atMost: '1m' });
+    await scene.advance('210s');
+    runner.crash();
+    await scene.advance('10m');
+    await scene.open();
+    const { view, actions } = await scene.page(JOB);
+    const tick = must(view?.kind === 'Schedule' ? view.run?.tick : undefined);
+    expect(scene.problems).toMatchObject([{ state: 'late', action: { tick } }]);
+    expect(actions).toContainEqual(expect.objectContaining({ tick }));
+    const ticks: string[] = [];
+    const job = scene.app('b').leasehold.job('x', { every: '5m', atMost: '1m' });
+    const { action } = must(scene.problems[0]);
+    await start(job.run((run) => void ticks.push(run.tick.toISOString())));
+    await scene.press(action);
+    expect(ticks).toContain(tick);
+  });
+
+  it('that runs again is not resolved until its unfinished ticks have run', async () => {
+    const runner = runJob('a', fail, { every: '10m' });
+    await scene.advance('4m');
+    runner.crash();
+    await scene.advance('85m');
+    await scene.open();
+    runJob('b', undefined, { every: '10m' });
+    await scene.time.runUntil(() => scene.states.has('unfinished'), 600_000);
+    expect(scene.problems).toMatchObject([
+      { state: 'unfinished', tone: 'warn', sentence: 'It runs again. It has 8 unfinished ticks.' },
+    ]);
+    for (const action of (await scene.page(JOB)).actions.filter(({ tick }) => tick))
+      await scene.press(action);
+    expect(scene.problems).toMatchObject([{ state: 'resolved', sentence: 'It runs again.' }]);
+    await scene.advance('1m');
+    expect(scene.problems).toEqual([]);
+  });
+
+  it('that no process runs is not resolved by a pause and a resumption', async () => {
+    const runner = runJob('a');
+    await scene.advance('30s');
+    runner.crash();
+    await scene.advance('2m');
+    await scene.open();
+    await scene.press(await button(JOB, 'pause'));
+    await scene.press(await button(JOB, 'resume'));
+    expect([[...scene.states], scene.problems]).toEqual([['late'], []]);
+  });
+});
+
+it('a deadlock is not resolved while a dead process still holds one of its locks', async () => {
+  const [a, b] = [scene.app('a', 600), scene.app('b', 600)];
+  await start(Promise.all([a.leasehold.lock('x').acquire(), b.leasehold.lock('y').acquire()]));
+  await start(Promise.all([a.leasehold.lock('y').acquire(), b.leasehold.lock('x').acquire()]));
+  await scene.advance('1m');
+  await scene.open();
+  a.crash();
+  scene.kubectl('DELETE', `${LEASES}/${a.session()}`);
+  await scene.advance('10s');
+  expect([...scene.states]).toEqual(['deadlock', 'deserted']);
+});
+
+describe('a paused lock', () => {
+  it('that is a throttled semaphore can be paused, and then resized or resumed', async () => {
+    await start(scene.app('old').leasehold.semaphore('x', { permits: 1 }).acquire());
+    await start(scene.app('new').leasehold.semaphore('x', { permits: 4 }).acquire());
+    await scene.open();
+    const state = async () => (await scene.page(LOCK)).status.state;
+    const resize = await button(LOCK, 'resize');
+    expect(commandOf(resize, { permits: '4' })).toContain('--permits 4 --stated 1');
+    for (const undo of ['resume', 'resize'] as const) {
+      await scene.press(resize, '0');
+      expect(await state()).toBe('paused');
+      await scene.press(await button(LOCK, undo), '1');
+      expect(await state()).toBe('held');
+    }
+    await scene.press(resize, '0');
+    await scene.press(await button(LOCK, 'resize'), '4');
+    expect(parseRecord(scene.lease('x')).holders).toHaveLength(2);
+  });
+
+  it('has a Resume button while it is held and after its release, and keeps its status()', async () => {
+    const lock = scene.app('a').leasehold.lock('x');
+    const held = await scene.time.settled(lock.acquire());
+    scene.annotate('x', { 'leasehold.dev/permits': 'limit=0 stated=1' });
+    await scene.open();
+    for (const [state, repairs] of [
+      ['held', ['resume', 'ask', 'delete-pod', 'take']],
+      ['free', ['resume']],
+    ] as const) {
+      const { status, actions } = await scene.page(LOCK);
+      expect([status.state, actions.map(({ repair }) => repair)]).toEqual(['paused', repairs]);
+      expect(await scene.time.settled(lock.status())).toMatchObject({ state });
+      await start(held.release());
+    }
+    await scene.press(await button(LOCK, 'resume'));
+    expect((await scene.time.settled(lock.acquire())).valid).toBe(true);
+  });
+});
+
+describe('a reservation', () => {
+  it('is listed once it has blocked a waiter for five minutes, whatever its TTL', async () => {
+    await start(scene.reserve('x', 'alice'));
+    await scene.advance('10m');
+    await start(scene.reserve('x', 'pipeline-42'));
+    await scene.advance('285s');
+    await scene.open();
+    expect(scene.problems).toEqual([]);
+    await scene.advance('10s');
+    expect(scene.problems).toMatchObject([{ state: 'reserved', action: { owner: 'alice' } }]);
+  });
+
+  it('is not ended by a dialog about an earlier reservation of its owner', async () => {
+    await start(scene.reserve('x', 'alice'));
+    await scene.open();
+    const action = await button(LOCK, 'unreserve');
+    const confirmLate = await scene.begin(action);
+    await scene.press(action);
+    await start(scene.reserve('x', 'alice'));
+    expect(await confirmLate()).toMatchObject({ isDone: false, isUnknown: false });
+    expect((await scene.page(LOCK)).status.state).toBe('reserved');
+  });
+});
+
+it('two holds of one process have different buttons', async () => {
+  const semaphore = scene.app('a').leasehold.semaphore('x', { permits: 3 });
+  await start(semaphore.acquire());
+  await start(semaphore.acquire());
+  await scene.open();
+  const takes = (await scene.page(LOCK)).actions.filter(({ repair }) => repair === 'take');
+  expect(new Set(takes.map(({ label }) => label)).size).toBe(2);
+});
+
+describe('the outcome of an action', () => {
+  /** Confirms the action while `respond` replaces each response, from that of the first write on. */
+  async function confirm(subject: SubjectId, repair: Repair, respond: Scene['intercept']) {
+    await scene.open();
+    const confirmed = await scene.begin(await button(subject, repair), '2');
+    let hasWritten = false;
+    scene.intercept = (request, send) => {
+      hasWritten ||= ['PUT', 'PATCH', 'DELETE'].includes(request.method);
+      return hasWritten ? respond(request, send) : send();
+    };
+    return confirmed();
+  }
+
+  const ACTIONS = [
+    ['trigger', JOB],
+    ['pause', JOB],
+    ['ask', LOCK],
+    ['take', LOCK],
+    ['resize', LOCK],
+    ['delete-pod', LOCK],
+  ] as const;
+
+  async function arrange({ kind }: SubjectId): Promise<void> {
+    scene.stopsPods = false;
+    if (kind === 'job') runJob('a', undefined, { every: '24h' });
+    else void scene.app('a').leasehold.semaphore('x', { permits: 1 }).acquire();
+    await scene.advance('2s');
+  }
+
+  it.each(ACTIONS)('is unknown if the response to %s is lost', async (repair, subject) => {
+    await arrange(subject);
+    const lose: Scene['intercept'] = (_, send) => send().then(() => noResponse('reset'));
+    expect(await confirm(subject, repair, lose)).toMatchObject({ isDone: false, isUnknown: true });
+  });
+
+  it.each(ACTIONS)('is known if the API server rejects %s', async (repair, subject) => {
+    await arrange(subject);
+    const outcome = await confirm(subject, repair, () => Promise.resolve(FORBIDDEN));
+    expect(outcome).toMatchObject({ isDone: false, isUnknown: false });
+  });
+
+  it('is unknown if a request for a run was stored, and the reads after it are rejected', async () => {
+    await arrange(JOB);
+    const outcome = await confirm(JOB, 'trigger', ({ method }, send) =>
+      method === 'GET' ? Promise.resolve(FORBIDDEN) : send(),
+    );
+    expect(outcome).toMatchObject({ isDone: false, isUnknown: true });
+  });
+});
+
+it('a button follows its role within seconds of a grant, although its problem has not changed', async () => {
+  let allowed = false;
+  scene.intercept = ({ path }, send) =>
+    path.endsWith('selfsubjectaccessreviews')
+      ? Promise.resolve({ kind: 'done', body: { status: { allowed } }, serverTime: undefined })
+      : send();
+  await start(scene.app('a').leasehold.lock('x').acquire());
+  await start(scene.app('b').leasehold.lock('x').acquire());
+  await scene.advance('6m');
+  await scene.open();
+  const denials = async () => [
+    scene.problems[0]?.action?.forbidden,
+    (await scene.page(LOCK)).actions[0]?.forbidden,
+  ];
+  const denied = [
+    expect.stringContaining('role edit'),
+    expect.stringContaining('leasehold-repair'),
+  ];
+  expect(await denials()).toEqual(denied);
+  allowed = true;
+  await scene.advance('11s');
+  expect(await denials()).toEqual([undefined, undefined]);
+  allowed = false;
+  await scene.advance('70s');
+  expect(await denials()).toEqual(denied);
+});
