@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { blocksOf } from './code-blocks.ts';
 
 const directory = join('node_modules', '.cache', 'leasehold-examples');
 rmSync(directory, { recursive: true, force: true });
@@ -54,15 +55,3 @@ writeFileSync(
 const { status } = spawnSync('tsc', ['-p', project], { stdio: 'inherit' });
 console.log(`${String(count)} examples type-checked`);
 process.exitCode = status ?? 1;
-
-function* blocksOf(text: string): Generator<string> {
-  const fence = /^([ *]*)```ts\n([\s\S]*?)^[ *]*```$/gm;
-  for (const [, indent, body] of text.matchAll(fence)) {
-    const prefix = indent ?? '';
-    yield (body ?? '')
-      .split('\n')
-      .map((line) => (line.startsWith(prefix) ? line.slice(prefix.length) : line.trimStart()))
-      .map((line) => (prefix.includes('*') ? line.replace(/^\*\s?/, '') : line))
-      .join('\n');
-  }
-}
