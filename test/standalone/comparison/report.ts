@@ -58,6 +58,10 @@ export function violationsOf(results: readonly Result[]): string[] {
   return lines.length === 0 ? [] : ['', '## Violations in the checkout', ...lines];
 }
 
+export function subjectOf(program: string): string {
+  return program.replace(/: .*/, '');
+}
+
 /** Another result or event also changes handles, times and requests. These would bury the changes of other programs. */
 function withoutConsequences(differences: readonly Difference[]): readonly Difference[] {
   const causes = differences.filter(
@@ -87,7 +91,7 @@ function directionsOf(fact: string): readonly [string, string] {
 
 function linesOf(group: readonly Occurrence[]): string[] {
   const programs = programsOf(group);
-  const subjects = [...Map.groupBy(programs, (name) => name.replace(/: .*/, ''))]
+  const subjects = [...Map.groupBy(programs, subjectOf)]
     .sort(([, a], [, b]) => b.length - a.length)
     .map(([subject, { length }]) => `${subject} (${String(length)})`);
   const size = ({ before, after }: Difference): number => Math.abs(after - before);

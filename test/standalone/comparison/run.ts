@@ -6,7 +6,7 @@ import { findRelease } from '../../../harness/util/released-build.ts';
 import { RELEASE } from '../../../harness/util/releases.ts';
 import { counted } from '../../../src/util/text.ts';
 import { differencesOf, samplesOf, violationsIn, type Facts } from './facts.ts';
-import { detailsOf, summaryOf, violationsOf, type Result } from './report.ts';
+import { detailsOf, subjectOf, summaryOf, violationsOf, type Result } from './report.ts';
 
 const USAGE = `Usage: npm run compare -- [--full] [--details] [--seeds N] [PATTERN]
 
@@ -36,7 +36,12 @@ await using stack = new AsyncDisposableStack();
 const workers = [start(await findRelease()), start(undefined)] as const;
 const [all] = await onBoth<string[]>('list', values.full);
 const programs = all.filter((name) => pattern.test(name));
-if (programs.length === 0) exitWithUsage(`No program matches. The programs:\n${all.join('\n')}`);
+if (programs.length === 0) {
+  const examples = Map.groupBy(all, subjectOf)
+    .values()
+    .map(([first]) => first);
+  exitWithUsage(['No program matches. One program of each subject:', ...examples].join('\n  '));
+}
 
 console.log(
   `Comparing the checkout with ${RELEASE.version} in ${counted(programs.length, 'program')}.`,
