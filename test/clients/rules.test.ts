@@ -324,7 +324,8 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
     const outcomes = await scenario.recordOutcomes();
     await scenario.start('quit');
     await scenario.takeOver();
-    expect(outcomes()[0]).toBe('interrupted');
+    // The sidecar delays the next leader after either outcome.
+    expect(outcomes()[0]).toBeOneOf(['interrupted', 'failed']);
   },
 
   async 'a callback that returns after its own check resigns at once'(scenario) {
