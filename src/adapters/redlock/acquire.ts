@@ -5,7 +5,7 @@ import type { LockAll } from '../../primitives/hold/lock-all.ts';
 import type { Obstacle } from '../../primitives/lock/expiring/overdue-holders.ts';
 import type { RetryQueue } from '../../primitives/lock/expiring/retry-queue.ts';
 import { pause } from '../../util/clock.ts';
-import { isError, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { isError, isLeaseholdError, LeaseholdError, textOf } from '../../util/errors.ts';
 import { confirmEnd, endMetadata, firstEnd, type StatedEnd } from './stated-end.ts';
 
 /** How long a call waits for the API server, beyond its retries. A Redis client queues its commands too. */
@@ -133,12 +133,15 @@ class AcquireCall {
     for (const id of (await Promise.all(waits)).flat()) this.#alive.add(id);
   }
 
-  /** Rethrows the error if it is permanent, or if it lasts until the deadline. */
+  /** Throws if the error is permanent, or lasts until the deadline. */
   async #backOff(error: unknown): Promise<undefined> {
-    if (!isTransient(error) || this.#isPastDeadline) throw error;
+    if (!isTransient(error)) throw error;
     this.#isInOutage = true;
     this.#retries ??= this.#client.expiringLocks.joinRetryQueue(this.#locks);
-    if (!(await this.#retries.waitForTurn(error, this.#deadline))) throw error;
+    if (!this.#isPastDeadline && (await this.#retries.waitForTurn(error, this.#deadline))) return;
+    // A call with retries ends as a wait does, although its last attempt was a try.
+    if (this.#timeout === 0 || !isTemporaryError(error)) throw error;
+    throw new LeaseholdError('TIMEOUT', textOf(error), { cause: error });
   }
 
   #endOutage(): void {
