@@ -4,7 +4,7 @@ import { isLeaseholdError, type LeaseholdError } from '../util/errors.ts';
 /** A lock, term, job run or shard. Reading `valid` checks the clock, and aborts the work if the time has run out. */
 export interface Protection {
   readonly valid: boolean;
-  /** Starts the crash delay, because requests of work under this hold may still run: see `WorkScope.runAll`. */
+  /** Starts the crash delay, because requests of work under this hold may still run: see `CallbackScope.runAll`. */
   onInterrupted?(): void;
 }
 

@@ -1,7 +1,7 @@
 import { firstAbort } from '../util/abort.ts';
 import { addSharedListener, removeSharedListener } from '../util/abort-listeners.ts';
 import type { Clock } from '../util/clock.ts';
-import { WorkScope } from './work-scope.ts';
+import { CallbackScope } from './callback-scope.ts';
 
 /** How long one clean-up may delay a callback that has to stop, but still has its hold. After a loss, it gets no time. */
 const STEP_DOWN_MS = 250;
@@ -18,9 +18,9 @@ const PENDING = Symbol('pending');
 export function awaitCleanUp<T>(
   clock: Clock,
   cleanUp: Promise<T>,
-  own?: WorkScope,
+  own?: CallbackScope,
 ): Promise<T | undefined> {
-  const scopes = WorkScope.enclosing().filter((scope) => scope !== own);
+  const scopes = CallbackScope.enclosing().filter((scope) => scope !== own);
   if (scopes.length === 0) return cleanUp;
   return new Promise((resolve, reject) => {
     const defer = (): void => void deferCleanUp(cleanUp, scopes).then(() => resolve(undefined));
@@ -43,7 +43,7 @@ export async function waitAtMost(
 /** Leaves the wait for a clean-up to the outermost call. Waits only outside of callbacks. Never rejects. */
 export async function deferCleanUp(
   cleanUp: Promise<unknown>,
-  scopes = WorkScope.enclosing(),
+  scopes = CallbackScope.enclosing(),
 ): Promise<void> {
   const ended = cleanUp.catch(() => undefined);
   const outermost = scopes.find(({ isRunning }) => isRunning);
@@ -55,7 +55,7 @@ export async function deferCleanUp(
 export function onEnclosingStop(
   clock: Clock,
   listener: () => void,
-  scopes = WorkScope.enclosing(),
+  scopes = CallbackScope.enclosing(),
 ): () => void {
   let cancel: (() => void) | undefined;
   const onAbort = (): void => {
@@ -70,18 +70,18 @@ export function onEnclosingStop(
   };
 }
 
-/** One call of `run()` that can start many callbacks: the terms of an election, the runs of a job, or shards. */
-export class RunCall {
+/** Lets one `run()` of an election, a job or shards wait for the clean-ups that its many callbacks have deferred. */
+export class DeferredCleanUps {
   readonly #clock: Clock;
   /** The scopes whose callbacks or deferred clean-ups have not ended. */
-  readonly #scopes = new Set<WorkScope>();
+  readonly #scopes = new Set<CallbackScope>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /** Call it when the callback of `scope` has started. */
-  add(scope: WorkScope): void {
+  add(scope: CallbackScope): void {
     this.#scopes.add(scope);
     void scope
       .ended()
@@ -108,7 +108,7 @@ export class RunCall {
       return undefined;
     };
     try {
-      const isNested = WorkScope.enclosing().length > 0;
+      const isNested = CallbackScope.enclosing().length > 0;
       return await (last && isNested ? Promise.race([running, cleanUp(last)]) : running);
     } finally {
       const cleanUps = [...this.#scopes].flatMap(({ cleanUps }) => cleanUps ?? []);

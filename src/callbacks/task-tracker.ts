@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-/** An application callback that is currently running under a lock, as a leader, or with similar protection. */
-interface Work {
+/** A call such as `run()`, for which `close()` waits: from its wait for the hold until its release. */
+interface TrackedCall {
   /** A description for messages, such as `lock invoices`. */
   readonly what: string;
   readonly of: TaskTracker;
@@ -36,7 +36,7 @@ interface PendingClose {
 }
 
 /** The nested application callbacks that enclose the current async context. The innermost callback is last. */
-const currentWork = new AsyncLocalStorage<readonly Work[]>();
+const currentCalls = new AsyncLocalStorage<readonly TrackedCall[]>();
 /**
  * The pending `close()` calls that were made from inside application callbacks. All clients share this set, because a
  * callback of one client may close another client.
@@ -50,7 +50,7 @@ const closing = new Set<PendingClose>();
  * client. {@link breakDeadlocks} resolves such `close()` calls early.
  */
 export class TaskTracker {
-  readonly #running = new Set<Work>();
+  readonly #running = new Set<TrackedCall>();
   /** The number of running tasks, including those that have lost their locks. */
   #unfinished = 0;
   readonly #onFinished: (() => void)[] = [];
@@ -66,7 +66,7 @@ export class TaskTracker {
 
   /** Runs and tracks `task`, so that `close()` waits until the task has ended. */
   async run<T>(what: string, task: () => Promise<T>): Promise<T> {
-    const work: Work = {
+    const work: TrackedCall = {
       what,
       of: this,
       closes: new Set(),
@@ -76,11 +76,11 @@ export class TaskTracker {
     };
     // Remove the finished tasks from the list of enclosing tasks. Otherwise the list would grow forever when each task
     // starts the next task.
-    const outer = (currentWork.getStore() ?? []).filter(({ isOver }) => !isOver);
+    const outer = (currentCalls.getStore() ?? []).filter(({ isOver }) => !isOver);
     this.#running.add(work);
     this.#unfinished += 1;
     try {
-      return await currentWork.run([...outer, work], task);
+      return await currentCalls.run([...outer, work], task);
     } finally {
       this.leave(work);
       this.#unfinished -= 1;
@@ -104,7 +104,7 @@ export class TaskTracker {
   }
 
   /** Makes `close()` stop waiting for this callback, because the callback has ended or lost all its locks. */
-  leave(work: Work): void {
+  leave(work: TrackedCall): void {
     work.isOver = true;
     if (this.#running.delete(work) && closing.size > 0) breakDeadlocks();
     if (this.#running.size === 0) while (this.#onIdle.length > 0) this.#onIdle.pop()?.();
@@ -116,7 +116,7 @@ export class TaskTracker {
    * all other callbacks have ended.
    */
   untilClosed(closed: Promise<void>): Promise<void> {
-    const works = currentWork.getStore() ?? [];
+    const works = currentCalls.getStore() ?? [];
     if (works.length === 0) return closed;
     return new Promise((resolve) => {
       const end = (): void => {
@@ -161,7 +161,7 @@ function breakDeadlocks(): void {
  * not count.
  */
 export function isInsideWork(): boolean {
-  return (currentWork.getStore() ?? []).some(({ isOver }) => !isOver);
+  return (currentCalls.getStore() ?? []).some(({ isOver }) => !isOver);
 }
 
 /**
@@ -169,7 +169,7 @@ export function isInsideWork(): boolean {
  * callbacks, including the enclosing callbacks.
  */
 export function outsideOfWork<T>(task: () => T): T {
-  return currentWork.run([], task);
+  return currentCalls.run([], task);
 }
 
 /**
@@ -177,7 +177,7 @@ export function outsideOfWork<T>(task: () => T): T {
  * once if that lock or term is lost. `close()` does not wait for a callback that has lost all its locks and terms.
  */
 export function registerHold(): () => void {
-  const work = currentWork.getStore()?.at(-1);
+  const work = currentCalls.getStore()?.at(-1);
   if (!work) return () => undefined;
   work.holds += 1;
   return () => {
@@ -188,7 +188,7 @@ export function registerHold(): () => void {
 
 /** Records a running callback in the enclosing calls. Call the returned function when it has ended. */
 export function registerCallback(callback: Callback): () => void {
-  const works = currentWork.getStore() ?? [];
+  const works = currentCalls.getStore() ?? [];
   for (const { callbacks } of works) callbacks.add(callback);
   return () => {
     for (const { callbacks } of works) callbacks.delete(callback);
@@ -197,13 +197,13 @@ export function registerCallback(callback: Callback): () => void {
 
 /** Returns a live set of the waits inside the current application callback, from now on. */
 export function trackWaits(): ReadonlySet<Wait> | undefined {
-  const work = currentWork.getStore()?.at(-1);
+  const work = currentCalls.getStore()?.at(-1);
   return work && (work.waits ??= new Set());
 }
 
 /** Records a wait in the enclosing callbacks that track theirs. Call the returned function when the wait ends. */
 export function registerWait(what: string, callback?: Wait['callback']): (() => void) | undefined {
-  const works = currentWork.getStore();
+  const works = currentCalls.getStore();
   if (!works?.some(({ waits }) => waits)) return undefined;
   const wait = { what, callback };
   for (const { waits } of works) waits?.add(wait);

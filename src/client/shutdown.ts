@@ -1,6 +1,6 @@
 import { ReleaseWait } from '../callbacks/release-wait.ts';
 import type { TaskTracker } from '../callbacks/task-tracker.ts';
-import { WorkScope } from '../callbacks/work-scope.ts';
+import { CallbackScope } from '../callbacks/callback-scope.ts';
 import type { Deps } from '../util/deps.ts';
 import { ShutdownProxy } from './shutdown-proxy.ts';
 
@@ -114,7 +114,7 @@ export class Shutdown {
       const maxDelayMs = cause === 'signal' ? RELEASE_WAIT_MS + 1_000 : undefined;
       this.proxy.delayUntil(this.#hooks.untilAllClosed?.(this.closed) ?? this.closed, maxDelayMs);
       if (cause !== 'call') this.releaseWait.start();
-      this.#closed.resolve(WorkScope.outside(() => this.#close()));
+      this.#closed.resolve(CallbackScope.outside(() => this.#close()));
     }
     if (cause === 'signal') this.#limitReleaseWait();
     return this.#tasks.untilClosed(this.closed);

@@ -24,7 +24,7 @@ export interface TracedHold {
   readonly acquiredAt: number;
   readonly entry: { readonly clock: Clock };
   /** Identifies the callback, also after a downgrade has replaced its hold. */
-  readonly work: object;
+  readonly callbacks: object;
 }
 
 export interface Tracing {

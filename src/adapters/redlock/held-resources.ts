@@ -64,7 +64,7 @@ export class HeldResources {
    * shutdown by signal waits for the release or the expiry. A call of `close()` may come from the holder, so it leaves
    * the locks behind instead.
    */
-  keepOnClose(locks: LockAll): void {
+  holdThroughClose(locks: LockAll): void {
     const { shutdown } = this.#client;
     if (!this.#held.valid) return;
     const onClose = (cause: CloseCause): void => {

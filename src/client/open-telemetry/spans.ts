@@ -15,7 +15,7 @@ export class Spans implements Tracing {
   readonly #api: typeof OpenTelemetry;
   readonly #tracer: Tracer;
   readonly #guard: Guard;
-  /** By {@link TracedHold.work}. */
+  /** By {@link TracedHold.callbacks}. */
   readonly #openHolds = new WeakMap<object, Span>();
 
   constructor(api: typeof OpenTelemetry, tracer: Tracer, guard: Guard) {
@@ -42,7 +42,7 @@ export class Spans implements Tracing {
     let span: Span | undefined;
     for (const hold of holds) {
       span = this.#startHold(hold, Date.now());
-      if (span) this.#openHolds.set(hold.work, span);
+      if (span) this.#openHolds.set(hold.callbacks, span);
     }
     return span ? this.#inside(span, work) : work();
   }
@@ -51,8 +51,8 @@ export class Spans implements Tracing {
     const result = errorType === undefined ? {} : { 'error.type': errorType };
     const now = Date.now();
     for (const hold of holds) {
-      const open = this.#openHolds.get(hold.work);
-      this.#openHolds.delete(hold.work);
+      const open = this.#openHolds.get(hold.callbacks);
+      this.#openHolds.delete(hold.callbacks);
       const span = open ?? (hold === holds[0] ? this.#startHold(hold, now, result) : undefined);
       this.#end(span, result, now);
     }

@@ -268,7 +268,7 @@ export class PartitionClient {
     if (!attempt.holds.delete(hold)) {
       // The lock was already lost. End its grace period early only if the `run()` callback has returned, because
       // nothing else proves that the work has stopped.
-      if (hold.work.isOver) this.#gracePeriods.end(hold);
+      if (hold.callbacks.isOver) this.#gracePeriods.end(hold);
       return;
     }
     const confirmed = await this.#leave(attempt);
@@ -345,7 +345,7 @@ export class PartitionClient {
     // A lost lock is normally released after a delay (grace period). Skip the delay if no `run()` callback is using the
     // lock, because `close()` releases valid locks without a callback immediately too. Keep the delay if the lock is
     // held on behalf of another program, because that program may still be working.
-    this.#gracePeriods.endWhere((hold) => !hold.work.isRunning && !hold.isDelegated);
+    this.#gracePeriods.endWhere((hold) => !hold.callbacks.isRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }
 

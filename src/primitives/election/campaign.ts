@@ -154,8 +154,8 @@ export class Campaign {
         : this.#mayTakeFreeLeaseAt(lease)
       : 0;
     // A lost term has not stored its crash delay.
-    const keptUntil = this.#observation.ownTerm?.keptUntil ?? 0;
-    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt, deletedTermEndsAt, keptUntil);
+    const delayEndsAt = this.#observation.ownTerm?.delayEndsAt ?? 0;
+    const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt, deletedTermEndsAt, delayEndsAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
     // The candidate is only waiting and has no write to retry. Reset the backoff here, because a successful read does
     // not reset it.

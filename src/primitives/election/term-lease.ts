@@ -50,7 +50,7 @@ export class TermLease {
    */
   workHasEnded = false;
   /** When the crash delay of interrupted work ends. No term may begin earlier. */
-  keptUntil = Number.NEGATIVE_INFINITY;
+  delayEndsAt = Number.NEGATIVE_INFINITY;
   /** Whether the release found the Lease deleted or replaced. */
   isDeleted = false;
   readonly #candidate: LocalCandidate;
@@ -213,7 +213,7 @@ export class TermLease {
           // taken it.
           if (!this.#isMine(lease)) return { result: 'released' };
           const ending = this.#endReason(lease, candidacyMs !== undefined);
-          const delayMs = Math.ceil(this.keptUntil - clock.now());
+          const delayMs = Math.ceil(this.delayEndsAt - clock.now());
           const free = released(lease, microTime(clock.wall()), ending, transferTo, delayMs);
           const next = candidacyMs === undefined ? free : withCandidacyAge(free, candidacyMs);
           return { write: () => api.replace(next, limits(false)), done: () => 'released' };

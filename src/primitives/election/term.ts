@@ -5,11 +5,11 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { explainedError, type Explanation } from '../../util/explanation.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
-import { awaitCleanUp, type RunCall } from '../../callbacks/clean-up.ts';
+import { awaitCleanUp, type DeferredCleanUps } from '../../callbacks/clean-up.ts';
 import { outlastRequests } from '../../callbacks/requests-in-flight.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { trackWaits } from '../../callbacks/task-tracker.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import { versionOf, type Lease } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
 import type { LocalCandidate } from './local-candidate.ts';
@@ -90,7 +90,7 @@ export class Term implements Leadership {
   isReleasing = false;
   readonly #candidate: LocalCandidate;
   readonly #wonLease: Lease;
-  readonly #scope: WorkScope = new WorkScope(this);
+  readonly #scope: CallbackScope = new CallbackScope(this);
   readonly #onEnd: () => void;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #stopMonitor: StopMonitor | undefined;
@@ -183,7 +183,11 @@ export class Term implements Leadership {
    * @param mayReturn - whether a return of the callback shows that its work has stopped, although it still leads
    * @throws what the callback throws while it leads. A later error is only reported.
    */
-  async run(call: RunCall, work: () => unknown, mayReturn: () => boolean): Promise<void> {
+  async run(
+    cleanUps: DeferredCleanUps,
+    work: () => unknown,
+    mayReturn: () => boolean,
+  ): Promise<void> {
     const { deps } = this.#candidate.context;
     const monitor = new StopMonitor(
       deps,
@@ -194,7 +198,7 @@ export class Term implements Leadership {
     this.#stopMonitor = monitor;
     try {
       const working = this.#scope.run(work);
-      call.add(this.#scope);
+      cleanUps.add(this.#scope);
       await working;
       this.#hasLeftWork = this.isLeading() && !mayReturn();
     } catch (error) {
@@ -209,7 +213,7 @@ export class Term implements Leadership {
   readonly onInterrupted = (): void => {
     // By its own resignation, the work has stated that it has stopped.
     if (this.resignedAt !== undefined) return;
-    this.lease.keptUntil = this.#clock.now() + this.#candidate.crashDelayMs;
+    this.lease.delayEndsAt = this.#clock.now() + this.#candidate.crashDelayMs;
   };
 
   /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
@@ -323,7 +327,7 @@ export class Term implements Leadership {
     const { context } = this.#candidate;
     const write = async (): Promise<void> => {
       // The notice lets a candidate lead at once.
-      await outlastRequests(context.deps, this.lease.keptUntil - this.#clock.now());
+      await outlastRequests(context.deps, this.lease.delayEndsAt - this.#clock.now());
       await writeEndNotice(context, this.#wonLease, ending);
     };
     return (this.#endNotice ??= write());

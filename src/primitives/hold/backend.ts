@@ -6,7 +6,7 @@ import type { CallOrigin, Deps } from '../../util/deps.ts';
 import type { LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { CallLimits } from '../../kube/transport/urgency.ts';
 import type { Held, Hold } from './held.ts';
 import type { Message } from '../../util/message.ts';
@@ -58,7 +58,7 @@ export function currentCaller(
     weight,
     isFollowUp,
     since: clock.now(),
-    scopes: WorkScope.enclosing(),
+    scopes: CallbackScope.enclosing(),
     dueAt,
     isUnlimited,
     context,
@@ -76,7 +76,7 @@ export type CancelWait = () => Promise<unknown> | undefined;
  * The locks that a caller holds while it waits for another lock. `kind` says whether the caller keeps them until the
  * wait ends.
  */
-export interface KeptHolds {
+export interface HoldsDuringWait {
   readonly kind: WaitKind;
   readonly holds: readonly Hold[];
 }
@@ -112,7 +112,7 @@ export interface Granter {
   explainWait(): Message;
   /** Scans for deadlocks while a caller waits for this lock and holds others. `fail` is never called synchronously. */
   watchDeadlocks?(
-    kept: readonly KeptHolds[],
+    holding: readonly HoldsDuringWait[],
     fail: (error: LeaseholdError) => void,
   ): { stop(): void };
 }

@@ -62,7 +62,7 @@ export class LockAll<N extends string = string> {
     if (!reentrant) return this.runHolding(() => this.acquire(options), work, signal);
     return this.#track(async () => {
       const call = parseAcquireOptions(options, this.#context.deps.clock);
-      return this.#keepingOuter(call, async (nested) =>
+      return this.#sharingOuter(call, async (nested) =>
         this.#runWith(this.#combine(await this.#acquireEach(call, nested)), work, signal),
       );
     });
@@ -80,7 +80,7 @@ export class LockAll<N extends string = string> {
   ): Promise<TryResult<T> | undefined> {
     return this.#track(async () => {
       const call = parseTryOptions(options);
-      return this.#keepingOuter(call, async (nested) => {
+      return this.#sharingOuter(call, async (nested) => {
         const held = await this.#tryEach(call, nested);
         return held && { value: await this.#runWith(held, work, call.signal) };
       });
@@ -206,7 +206,7 @@ export class LockAll<N extends string = string> {
   }
 
   /** Keeps the locks of enclosing callbacks from now on, also while `task` waits for the other locks. */
-  async #keepingOuter<T>(
+  async #sharingOuter<T>(
     call: CallOptions,
     task: (nested: readonly (NestedHold | undefined)[]) => Promise<T>,
   ): Promise<T> {

@@ -198,7 +198,7 @@ export class Lock {
       return await runInside([[this.holdKey, own]], () => work(own), signal);
     } catch (error) {
       // After a downgrade, only a callback that succeeds can pass the read lock on to its caller.
-      if (held instanceof Hold) held = held.work.hold;
+      if (held instanceof Hold) held = held.callbacks.hold;
       throw error;
     } finally {
       await (held instanceof NestedHold ? held.endRun() : held.release());

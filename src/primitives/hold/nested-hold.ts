@@ -2,14 +2,14 @@ import type { Duration } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import { registerHold } from '../../callbacks/task-tracker.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { CallOptions } from './call-options.ts';
 import { HELD_MEMBERS, Hold, type Held } from './held.ts';
 
 /** The hold that a reentrant call shares, and the scope of the innermost callback that uses it. */
 export interface OuterHold {
   readonly hold: Hold;
-  readonly scope: WorkScope;
+  readonly scope: CallbackScope;
 }
 
 /** The handle of a reentrant call. It shares the token and the expiry of an enclosing `run()`. */
@@ -18,7 +18,7 @@ export class NestedHold implements Held {
   readonly name: string;
   readonly fence: bigint;
   readonly #hold: Hold;
-  readonly #scope: WorkScope;
+  readonly #scope: CallbackScope;
   readonly #call: 'run' | 'acquire';
   readonly #hasAtMost: boolean;
   readonly #leaveTask: (() => void) | undefined;
@@ -31,9 +31,9 @@ export class NestedHold implements Held {
     this.fence = hold.fence;
     this.#hold = hold;
     this.#call = call;
-    this.#scope = new WorkScope(this, [scope]);
-    this.#leaveTask = this.keepsLock ? registerHold() : undefined;
-    if (this.keepsLock) hold.work.addNested(this);
+    this.#scope = new CallbackScope(this, [scope]);
+    this.#leaveTask = this.blocksRelease ? registerHold() : undefined;
+    if (this.blocksRelease) hold.callbacks.addNested(this);
     NestedHold.#ownMembers(this);
   }
 
@@ -41,12 +41,12 @@ export class NestedHold implements Held {
     return this.#hold;
   }
 
-  get scope(): WorkScope {
+  get scope(): CallbackScope {
     return this.#scope;
   }
 
   /** A nested `acquire()` keeps nothing, because programs need not release it. */
-  get keepsLock(): boolean {
+  get blocksRelease(): boolean {
     return this.#call === 'run';
   }
 
@@ -64,8 +64,8 @@ export class NestedHold implements Held {
 
   get signal(): AbortSignal {
     // An `acquire()` registers only now. Otherwise a long hold would collect all handles that nobody releases.
-    if (!this.keepsLock && !this.#isReleased && !this.#loss) {
-      if (this.valid) this.#hold.work.addNested(this);
+    if (!this.blocksRelease && !this.#isReleased && !this.#loss) {
+      if (this.valid) this.#hold.callbacks.addNested(this);
       else this.lose(this.#hold.loss);
     }
     return this.#scope.takeSignal();
@@ -82,7 +82,7 @@ export class NestedHold implements Held {
   /** Never releases the lock. The callback of a nested `run()` keeps it until {@link endRun}. */
   release(): Promise<void> {
     this.#isReleased = true;
-    if (!this.keepsLock) this.#hold.work.removeNested(this);
+    if (!this.blocksRelease) this.#hold.callbacks.removeNested(this);
     return Promise.resolve();
   }
 
@@ -92,7 +92,7 @@ export class NestedHold implements Held {
 
   /** Releases the lock if this call was the last that kept it. */
   async endRun(): Promise<void> {
-    this.#hold.work.removeNested(this);
+    this.#hold.callbacks.removeNested(this);
     if (this.#hold.isReleasedByCaller) await this.#hold.release();
   }
 
@@ -108,9 +108,9 @@ export class NestedHold implements Held {
 }
 
 /** Returns the scope of a lock or a permit, and undefined for any other object. */
-export function scopeOf(held: object): WorkScope | undefined {
+export function scopeOf(held: object): CallbackScope | undefined {
   if (held instanceof NestedHold) return held.scope;
-  return held instanceof Hold ? held.work.scope : undefined;
+  return held instanceof Hold ? held.callbacks.scope : undefined;
 }
 
 function outlivedError(name: string): LeaseholdError {

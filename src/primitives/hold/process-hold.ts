@@ -139,7 +139,7 @@ export abstract class ProcessHold {
   lost(reason: string, { event, ...why } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
-    holds[0]?.work.scope.inContext(() => {
+    holds[0]?.callbacks.scope.inContext(() => {
       if (event.type === 'lost') this.deps.tracing?.endHolds(holds, 'LOST');
       this.observe(event);
     });

@@ -10,7 +10,7 @@ import {
   type Caller,
   type CancelWait,
   type Granter,
-  type KeptHolds,
+  type HoldsDuringWait,
   type LockBackend,
 } from './backend.ts';
 import type { CallOptions } from './call-options.ts';
@@ -91,7 +91,7 @@ class PendingCall {
   start(): void {
     const { signal, detectDeadlock, deadline, isSingleTry } = this.#options;
     const granter = this.#granter;
-    const kept = keptHolds(detectDeadlock, this.#request.acquired);
+    const holding = holdsDuringWait(detectDeadlock, this.#request.acquired);
     if (detectDeadlock && !granter.watchDeadlocks) {
       throw invalid(
         `${granter.grantedBy} does not detect deadlocks: remove detectDeadlock, and set a timeout instead`,
@@ -100,8 +100,8 @@ class PendingCall {
     if (signal) this.#listenTo(signal);
     if (deadline !== undefined)
       this.#schedule(this.#remainingMs, () => this.#timeOut(this.#recentError));
-    if (kept.length > 0 && !isSingleTry)
-      this.#deadlockWatch = granter.watchDeadlocks?.(kept, (error) => this.#giveUp(error));
+    if (holding.length > 0 && !isSingleTry)
+      this.#deadlockWatch = granter.watchDeadlocks?.(holding, (error) => this.#giveUp(error));
     // Call `wait()` last, because it calls the error callback synchronously if the client is closed. That callback
     // cancels the timer and the listeners, so they must already exist.
     this.#cancelWait = isSingleTry
@@ -280,14 +280,14 @@ function aborted(what: string, signal: AbortSignal | undefined): LeaseholdError 
   return new LeaseholdError('ABORTED', `the wait for ${what} was aborted`, { cause });
 }
 
-function keptHolds(
+function holdsDuringWait(
   detectDeadlock: DetectDeadlock,
   acquired: readonly Held[] = [],
-): readonly KeptHolds[] {
+): readonly HoldsDuringWait[] {
   const enclosing = enclosingHolds().map(({ hold }) => hold);
   if (enclosing.length === 0 && !detectDeadlock && acquired.length === 0) return [];
   const named = typeof detectDeadlock === 'object' ? detectDeadlock.holding : [];
-  const all: readonly KeptHolds[] = detectDeadlock
+  const all: readonly HoldsDuringWait[] = detectDeadlock
     ? [{ kind: 'yields', holds: holdsOf([...enclosing, ...named, ...acquired]) }]
     : [
         { kind: 'inside', holds: holdsOf(enclosing) },

@@ -24,7 +24,7 @@ import {
   currentCaller,
   type Caller,
   type Granter,
-  type KeptHolds,
+  type HoldsDuringWait,
   type CancelWait,
 } from '../hold/backend.ts';
 import type { Message } from '../../util/message.ts';
@@ -127,8 +127,8 @@ export class Cohort implements Granter {
     return own ? { text: describeLocalHold(own) } : heldBy(this.target);
   }
 
-  watchDeadlocks(kept: readonly KeptHolds[], fail: (error: LeaseholdError) => void) {
-    return watchDeadlocks(this, kept, fail);
+  watchDeadlocks(holding: readonly HoldsDuringWait[], fail: (error: LeaseholdError) => void) {
+    return watchDeadlocks(this, holding, fail);
   }
 
   wait(
@@ -207,7 +207,7 @@ export class Cohort implements Granter {
     // may request the lock again immediately.
     const { isOpen } = entry;
     if (!entry.holds.delete(hold)) {
-      if (hold.work.isOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
+      if (hold.callbacks.isOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
       return;
     }
     const next = isOpen && this.#mayPass(hold) ? this.#waiters.shift() : undefined;

@@ -16,7 +16,7 @@ import { isSessionRevoked, isSession, abandonedAttempts } from '../../protocol/s
 import { waitsOf } from '../../protocol/waits.ts';
 import type { Cohort } from './cohort.ts';
 import type { LockContext, LockTarget } from './context.ts';
-import type { KeptHolds } from '../hold/backend.ts';
+import type { HoldsDuringWait } from '../hold/backend.ts';
 
 /** Without `detectDeadlock`, the interval between deadlock scans doubles each time, up to this many TTLs. */
 const MAX_SCAN_INTERVAL_TTLS = 16;
@@ -30,15 +30,17 @@ const MAX_REPORTED_DEADLOCKS = 1_000;
  */
 export function watchDeadlocks(
   cohort: Cohort,
-  kept: readonly KeptHolds[],
+  holding: readonly HoldsDuringWait[],
   fail: (error: LeaseholdError) => void,
 ): { stop(): void } {
   const { context, name } = cohort.target;
-  const own = kept.flatMap((one) => publishWait(cohort, one));
+  const own = holding.flatMap((one) => publishWait(cohort, one));
   const isOwn = (wait: SessionWait): boolean =>
     own.some(({ session, number }) => wait.session === session && wait.number === number);
-  const mayFail = kept.some(({ kind }) => kind === 'yields');
-  const ttls = kept.flatMap(({ holds }) => holds.map(({ attempt }) => attempt?.session.ttl ?? 1));
+  const mayFail = holding.some(({ kind }) => kind === 'yields');
+  const ttls = holding.flatMap(({ holds }) =>
+    holds.map(({ attempt }) => attempt?.session.ttl ?? 1),
+  );
   const ttl = Math.max(1, ...ttls) * 1_000;
   // Delay the first scan until other processes have published their waits.
   let interval = mayFail ? ttl / 3 : ttl;
@@ -54,7 +56,7 @@ export function watchDeadlocks(
 
   const scan = async (): Promise<void> => {
     // Stop scanning if the caller has released all its other locks, because this wait then blocks no other process.
-    if (!kept.some(({ holds }) => holds.some(({ attempt }) => attempt))) return;
+    if (!holding.some(({ holds }) => holds.some(({ attempt }) => attempt))) return;
     const seen = await scanWaits(context, name.lease);
     if (isStopped) return;
     evidence = addEvidence(evidence, seen, (all) => cycleOf(all, isOwn));
@@ -94,7 +96,7 @@ export function watchDeadlocks(
  * Records in this process's session Leases that the caller holds some locks and waits for another lock. Other processes
  * read this information when they scan for deadlocks.
  */
-function publishWait(cohort: Cohort, { kind, holds }: KeptHolds) {
+function publishWait(cohort: Cohort, { kind, holds }: HoldsDuringWait) {
   const { context, name } = cohort.target;
   const sessions = new Set(holds.flatMap(({ attempt }) => attempt?.session ?? []));
   return [...sessions].map((session) => {

@@ -1,5 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 
 /** Work that does not await its call has this long after `atMost` to return, and the call then continues. */
 const STOP_MS = 400;
@@ -10,9 +10,9 @@ interface LocalRun {
   readonly until: number;
 }
 
-const runsByScope = new WeakMap<WorkScope, LocalRun>();
+const runsByScope = new WeakMap<CallbackScope, LocalRun>();
 
-export function registerRun(scope: WorkScope, run: LocalRun): void {
+export function registerRun(scope: CallbackScope, run: LocalRun): void {
   runsByScope.set(scope, run);
 }
 
@@ -22,7 +22,7 @@ export function registerRun(scope: WorkScope, run: LocalRun): void {
  */
 export class SelfWaitDetector {
   readonly #clock: Clock;
-  readonly #scopes = WorkScope.enclosing();
+  readonly #scopes = CallbackScope.enclosing();
   readonly #stuck = new AbortController();
   #cancel: (() => void) | undefined;
 

@@ -8,7 +8,7 @@ import {
 } from '../../protocol/schedule.ts';
 import type { StatusReader } from '../../protocol/status.ts';
 import type { Ticks } from '../../protocol/ticks.ts';
-import type { RunCall } from '../../callbacks/clean-up.ts';
+import type { DeferredCleanUps } from '../../callbacks/clean-up.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
@@ -48,7 +48,7 @@ export interface ScheduleTarget {
   /** The cached view of the record, which is watched while the job loop runs. */
   readonly view: LeaseView;
   /** The call that runs the work. */
-  readonly call: RunCall;
+  readonly cleanUps: DeferredCleanUps;
 }
 
 /** Undefined also if the cached Lease cannot be parsed. The next {@link readSchedule} then throws the error. */

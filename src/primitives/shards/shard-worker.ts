@@ -4,9 +4,9 @@ import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
 import type { Deps } from '../../util/deps.ts';
 import { stopReasonOf } from '../../callbacks/abort-source.ts';
-import type { RunCall } from '../../callbacks/clean-up.ts';
+import type { DeferredCleanUps } from '../../callbacks/clean-up.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { AsyncSemaphore } from '../../util/async-semaphore.ts';
 import { isHold, type Held, type Hold } from '../hold/held.ts';
 import type { Lock } from '../hold/lock.ts';
@@ -49,7 +49,7 @@ export interface ShardWorkerContext {
   /** Whether the work delays a handover on purpose, as a lock server does until its clients have reported. */
   readonly delaysHandover: boolean;
   readonly work: ShardWork;
-  readonly call: RunCall;
+  readonly cleanUps: DeferredCleanUps;
   /** Aborts when this member leaves. No work starts after that. */
   readonly stop: AbortSignal;
   readonly lockOf: (shard: number) => Lock;
@@ -73,7 +73,7 @@ const BACKOFF_RESET_MS = 60_000;
  * 1. During the startup delay, waits while another member owns the shard.
  * 2. Waits for the shard's lock. `move()` or `end()` cancels this wait.
  * 3. Runs the work while it holds the lock. `end()` stops the work and releases the lock.
- * 4. After `move()`, keeps working until the next owner queues for the lock, and then ends. `keep()` cancels the move.
+ * 4. After `move()`, keeps working until the next owner queues for the lock, and then ends. `cancelMove()` undoes that.
  */
 export class ShardWorker {
   readonly shard: number;
@@ -97,7 +97,7 @@ export class ShardWorker {
   }
 
   /** Cancels a pending move, because the shard is assigned to this member again. */
-  keep(): void {
+  cancelMove(): void {
     this.#moving?.abort();
     this.#moving = undefined;
   }
@@ -137,7 +137,7 @@ export class ShardWorker {
   /** Signals the work to stop, or cancels the wait for the lock. */
   end(reason: LeaseholdError): void {
     this.#stop.abort(reason);
-    if (this.isOwner) this.#hold?.work.scope.abort(reason);
+    if (this.isOwner) this.#hold?.callbacks.scope.abort(reason);
   }
 
   /** Unlike {@link isOwner}, this is false after a loss even if the work still runs. */
@@ -178,14 +178,14 @@ export class ShardWorker {
 
   /** Runs the work while the lock is held. Never rejects. */
   async #runWhileHeld(held: Held): Promise<void> {
-    const { name, deps, call, stop } = this.#context;
+    const { name, deps, cleanUps, stop } = this.#context;
     if (!isHold(held)) throw new TypeError('internal error: the lock of a shard is reentrant');
     this.#hold = held;
     if (stop.aborted || this.#stop.signal.aborted) return;
-    call.add(held.work.scope);
+    cleanUps.add(held.callbacks.scope);
     const { shard } = this;
     // This callback does not take the signal, so only the tries of the work decide on a crash delay.
-    const { signal } = held.work.scope;
+    const { signal } = held.callbacks.scope;
     const monitor = this.#monitorStop(held, signal);
     this.isOwner = true;
     deps.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
@@ -199,14 +199,14 @@ export class ShardWorker {
   #monitorStop(held: Hold, signal: AbortSignal): StopMonitor {
     const { deps, delaysHandover } = this.#context;
     const monitor = new StopMonitor(deps, { kind: 'shard', name: held.name }, held);
-    held.work.stopMonitor = monitor;
+    held.callbacks.stopMonitor = monitor;
     if (!delaysHandover) addSharedListener(signal, () => monitor.onStopRequested());
     return monitor;
   }
 
   /** Each try has its own scope, so that a failure stops what the try has started. */
   async #work(held: Hold, signal: AbortSignal, monitor: StopMonitor): Promise<void> {
-    const scope = new WorkScope(held, [held.work.scope]);
+    const scope = new CallbackScope(held, [held.callbacks.scope]);
     const owned: OwnedShard = {
       shard: this.shard,
       signal: scope.signal,

@@ -4,7 +4,7 @@ import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import { RunCall } from '../../callbacks/clean-up.ts';
+import { DeferredCleanUps } from '../../callbacks/clean-up.ts';
 import type { Ended } from '../../callbacks/work-result.ts';
 import { type Group, Groups } from '../group/group.ts';
 import type { Member } from '../group/member.ts';
@@ -147,7 +147,7 @@ export class Shards {
       api,
       deps,
       work,
-      call: new RunCall(deps.clock),
+      cleanUps: new DeferredCleanUps(deps.clock),
       stop,
       delaysHandover: hasClients,
       starts: new AsyncSemaphore(hasClients ? Infinity : 1, deps.clock),
@@ -158,7 +158,7 @@ export class Shards {
     const run = new ShardsRun(context, members, this.count, options);
     const running = (this.#stopped?.then(() => run.run(stop)) ?? run.run(stop)).finally(unlink);
     this.#stopped = running.catch(() => undefined);
-    await context.call.settle(running, stop, () => run.isDelayed);
+    await context.cleanUps.settle(running, stop, () => run.isDelayed);
   }
 }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../util/clock.ts';
 import type { Deps } from '../../util/deps.ts';
 import { secondsHintSuffix, limitOf, type Duration } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import { addSharedListener, removeSharedListener } from '../../util/abort-listeners.ts';
 
 /** How long a call waits. */
@@ -56,7 +56,7 @@ export class Deadline {
           });
     addSharedListener(signal, onAbort);
     const call = { stop: (reason: LeaseholdError) => this.giveUp(reason) };
-    const endCall = openCalls?.add(call, { since, scopes: WorkScope.enclosing() }, since);
+    const endCall = openCalls?.add(call, { since, scopes: CallbackScope.enclosing() }, since);
     this.#end = () => {
       endCall?.();
       cancel?.();

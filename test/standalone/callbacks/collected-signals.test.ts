@@ -3,16 +3,16 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { collectGarbage } from '../../../harness/util/collected.ts';
 import { LeaseholdError } from '../../../src/util/errors.ts';
-import { WorkScope } from '../../../src/callbacks/work-scope.ts';
+import { CallbackScope } from '../../../src/callbacks/callback-scope.ts';
 
 function nestedScope() {
-  const outer = new WorkScope({ valid: true });
+  const outer = new CallbackScope({ valid: true });
   const loseAndCollect = async (): Promise<void> => {
     outer.abort(new LeaseholdError('LOST', 'the lock was lost'));
     await setImmediate();
     collectGarbage();
   };
-  return { scope: new WorkScope({ valid: true }, [outer]), loseAndCollect };
+  return { scope: new CallbackScope({ valid: true }, [outer]), loseAndCollect };
 }
 
 it('a nested signal without listeners shows an abort after a garbage collection', async () => {

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { afterAll, expect, it, vi } from 'vitest';
 import { collectGarbage } from '../../../harness/util/collected.ts';
 import { LeaseholdError } from '../../../src/util/errors.ts';
-import { WorkScope } from '../../../src/callbacks/work-scope.ts';
+import { CallbackScope } from '../../../src/callbacks/callback-scope.ts';
 
 const LIMIT = 1_000;
 const HELD = { valid: true };
@@ -13,11 +13,11 @@ afterAll(() => warn.mockRestore());
 
 /** A term, in which calls leave a listener that nothing else refers to. */
 function startTerm() {
-  const term = new WorkScope(HELD);
+  const term = new CallbackScope(HELD);
   const aborted: number[] = [];
   const requests: WeakRef<object>[] = [];
   const call = <T>(work: (signal: AbortSignal) => T): Promise<T> => {
-    const scope = new WorkScope(HELD, [term]);
+    const scope = new CallbackScope(HELD, [term]);
     return scope.run(() => work(scope.signal));
   };
   const listen = (signal: AbortSignal): (() => void) => {

@@ -14,9 +14,9 @@ type Parent = Pick<AbortController, 'signal'>;
 const TOO_MANY_LISTENERS = `${String(MAX_RETAINED_SIGNALS)} finished calls inside one term or lock have left an abort listener on their signal, which keeps them in memory. The signals of further calls abort after their call only if your code still refers to them: call removeEventListener() before the call returns`;
 
 /** A callback's own `AbortSignal.any([signal])` refers to these inputs weakly, and may check them long after the abort. */
-const inputsOfRunning = new WeakMap<WorkScope, readonly unknown[]>();
+const inputsOfRunning = new WeakMap<CallbackScope, readonly unknown[]>();
 /** The scopes of all primitives form one tree. This is the path to the current callback, with the outermost first. */
-const enclosing = new AsyncLocalStorage<readonly WorkScope[]>();
+const enclosing = new AsyncLocalStorage<readonly CallbackScope[]>();
 const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
 
 /**
@@ -26,7 +26,7 @@ const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
  * The primitive calls {@link abort} before its hold ends. The scope aborts by itself if the callback throws, because
  * other branches of the callback may still run. A success aborts nothing: the caller may still read a `fetch` body.
  */
-export class WorkScope {
+export class CallbackScope {
   readonly #protection: Protection;
   readonly #source: AbortSource;
   /** The sources of the enclosing scopes. A reference to the parents would keep a whole chain of calls in memory. */
@@ -58,8 +58,8 @@ export class WorkScope {
    * The callback is _interrupted_ if it rejects after its own signal, or that of an enclosing callback, has aborted. So is
    * one that {@link mayHaveReturnedEarly}. Its requests were sent under all enclosing holds, so each gets the crash delay.
    */
-  static async runAll<T>(scopes: readonly WorkScope[], work: () => T | Promise<T>): Promise<T> {
-    const path = [...WorkScope.enclosing(), ...scopes];
+  static async runAll<T>(scopes: readonly CallbackScope[], work: () => T | Promise<T>): Promise<T> {
+    const path = [...CallbackScope.enclosing(), ...scopes];
     const unregister = scopes.map(registerCallback);
     try {
       const result = await enclosing.run(path, () => {
@@ -73,11 +73,11 @@ export class WorkScope {
       });
       for (const scope of scopes)
         scope.#mayHaveReturnedEarly = scope.#watch?.isInterrupted ?? false;
-      if (scopes.some((scope) => scope.#mayHaveReturnedEarly)) WorkScope.#interrupt(path);
+      if (scopes.some((scope) => scope.#mayHaveReturnedEarly)) CallbackScope.#interrupt(path);
       for (const scope of scopes) scope.#state = 'returned';
       return result;
     } catch (error) {
-      if (path.some(({ isAborted }) => isAborted)) WorkScope.#interrupt(path);
+      if (path.some(({ isAborted }) => isAborted)) CallbackScope.#interrupt(path);
       for (const scope of scopes) scope.#state = 'threw';
       for (const scope of scopes) scope.#fail(error);
       throw error;
@@ -98,12 +98,12 @@ export class WorkScope {
     }
   }
 
-  static #interrupt(path: readonly WorkScope[]): void {
+  static #interrupt(path: readonly CallbackScope[]): void {
     for (const scope of path) if (scope.isRunning) scope.#protection.onInterrupted?.();
   }
 
   /** The scopes around the calling code whose callbacks still run. A timer inherits the context of one that has ended. */
-  static enclosing(): readonly WorkScope[] {
+  static enclosing(): readonly CallbackScope[] {
     return enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
   }
 
@@ -117,7 +117,7 @@ export class WorkScope {
    * was passed to `run()` instead.
    */
   run<T>(work: () => T | Promise<T>): Promise<T> {
-    return WorkScope.runAll([this], () => {
+    return CallbackScope.runAll([this], () => {
       this.takeSignal();
       return work();
     });

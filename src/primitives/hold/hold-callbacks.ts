@@ -1,13 +1,13 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { registerHold } from '../../callbacks/task-tracker.ts';
-import { WorkScope } from '../../callbacks/work-scope.ts';
+import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { Hold } from './held.ts';
 import type { NestedHold } from './nested-hold.ts';
 
 /** The work that relies on one hold: the callback of `run()`, and the reentrant calls inside it. */
-export class HoldWork {
-  readonly scope: WorkScope = new WorkScope(this);
+export class HoldCallbacks {
+  readonly scope: CallbackScope = new CallbackScope(this);
   /** Created only when running work has to stop. A shard sets its own, so that reports name the shard. */
   stopMonitor: StopMonitor | undefined;
   #hold: Hold;
@@ -74,12 +74,12 @@ export class HoldWork {
 
   addNested(nested: NestedHold): void {
     (this.#nested ??= new Set()).add(nested);
-    if (nested.keepsLock) this.#nestedRuns += 1;
+    if (nested.blocksRelease) this.#nestedRuns += 1;
   }
 
   removeNested(nested: NestedHold): void {
     nested.scope.seal();
-    if (!this.#nested?.delete(nested) || !nested.keepsLock) return;
+    if (!this.#nested?.delete(nested) || !nested.blocksRelease) return;
     this.#nestedRuns -= 1;
     this.onEnd();
   }
