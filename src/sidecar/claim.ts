@@ -5,7 +5,7 @@ import { crashDelayFor } from '../protocol/crash-delay.ts';
 import { MARGIN } from '../protocol/validity.ts';
 import { GRACE_MS } from '../callbacks/stop-monitor.ts';
 import type { Held, Leasehold } from '../index.ts';
-import { Hold } from '../primitives/hold/held.ts';
+import { Hold } from '../primitives/hold/hold.ts';
 import type { Outcome, WorkEnd } from './outcome.ts';
 import type { Owner } from './processes.ts';
 
@@ -347,7 +347,7 @@ export class Claim {
     this.#held = held;
     held.signal.addEventListener('abort', () => {
       // After `atMost`, the lock stays taken for a grace period, unless the program releases it earlier.
-      if (held instanceof Hold && held.blocksOthers)
+      if (held instanceof Hold && held.protectsWork)
         this.#workStoppedBy = this.#clock.now() + GRACE_MS;
       const reason = reasonOf(held.signal);
       const kept = this.#canKeep ? held.keep?.() : undefined;

@@ -3,7 +3,7 @@ import { atMostOf, milliseconds, type Duration } from '../util/duration.ts';
 import { LeaseholdError, invalid } from '../util/errors.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
 import type { Held, Leasehold, Lock, Metadata, Semaphore } from '../index.ts';
-import { heldAtMost } from '../primitives/hold/held.ts';
+import { heldAtMost } from '../primitives/hold/hold.ts';
 import { JobClock } from '../primitives/schedule/job-clock.ts';
 import type { ClaimSpec } from './claim.ts';
 

@@ -1,5 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-import type { Hold } from '../../primitives/hold/held.ts';
+import type { Hold } from '../../primitives/hold/hold.ts';
 
 interface GracePeriod {
   readonly ended: Promise<void>;

@@ -1,5 +1,6 @@
 import type { Mode } from '../../protocol/mode.ts';
-import type { Held, Hold } from '../../primitives/hold/held.ts';
+import type { Held } from '../../primitives/hold/held.ts';
+import type { Hold } from '../../primitives/hold/hold.ts';
 import { ProcessHold, type LossReport } from '../../primitives/hold/process-hold.ts';
 import type { Caller } from '../../primitives/hold/backend.ts';
 import { fenceOf, type LowerLimit, type WireClaim } from '../server/messages.ts';

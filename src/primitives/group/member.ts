@@ -4,7 +4,7 @@ import type { LockRecord } from '../../protocol/record.ts';
 import type { Observer } from '../../util/events.ts';
 import { ownMembers } from '../../util/own-members.ts';
 import type { Grant, LockTarget } from '../lock/context.ts';
-import { Hold } from '../hold/held.ts';
+import { Hold } from '../hold/hold.ts';
 import { HolderEntry } from '../lock/holder-entry.ts';
 import { NeighborMonitor } from './neighbors.ts';
 

@@ -8,7 +8,8 @@ import type { Observer } from '../../util/events.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
 import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { CallLimits } from '../../kube/transport/urgency.ts';
-import type { Held, Hold } from './held.ts';
+import type { Held } from './held.ts';
+import type { Hold } from './hold.ts';
 import type { Message } from '../../util/message.ts';
 
 /**

@@ -2,7 +2,7 @@ import type { LeaseholdError } from '../../util/errors.ts';
 import { StopMonitor } from '../../callbacks/stop-monitor.ts';
 import { registerHold } from '../../callbacks/task-tracker.ts';
 import { CallbackScope } from '../../callbacks/callback-scope.ts';
-import type { Hold } from './held.ts';
+import type { Hold } from './hold.ts';
 import type { NestedHold } from './nested-hold.ts';
 
 /** The work that relies on one hold: the callback of `run()`, and the reentrant calls inside it. */

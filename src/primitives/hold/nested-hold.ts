@@ -4,7 +4,8 @@ import { ownMembers } from '../../util/own-members.ts';
 import { registerHold } from '../../callbacks/task-tracker.ts';
 import { CallbackScope } from '../../callbacks/callback-scope.ts';
 import type { CallOptions } from './call-options.ts';
-import { HELD_MEMBERS, Hold, type Held } from './held.ts';
+import { HELD_MEMBERS, type Held } from './held.ts';
+import { Hold } from './hold.ts';
 
 /** The hold that a reentrant call shares, and the scope of the innermost callback that uses it. */
 export interface OuterHold {

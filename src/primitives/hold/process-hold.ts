@@ -6,7 +6,7 @@ import type { LeaseholdEvent, Observer } from '../../util/events.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import type { Attempt } from '../../session/session.ts';
-import { Hold, type HoldOwner } from './held.ts';
+import { Hold, type HoldOwner } from './hold.ts';
 import type { Caller } from './backend.ts';
 
 export type AcquiredHow = Extract<LeaseholdEvent, { type: 'acquired' }>['how'];

@@ -1,6 +1,7 @@
 import { invalid } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import { Hold, type Held } from './held.ts';
+import type { Held } from './held.ts';
+import { Hold } from './hold.ts';
 import type { Lock } from './lock.ts';
 
 /**

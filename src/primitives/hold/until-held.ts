@@ -15,7 +15,8 @@ import {
 } from './backend.ts';
 import type { CallOptions } from './call-options.ts';
 import { HoldAll, type HeldAll } from './held-all.ts';
-import { Hold, heldAtMost, type Held } from './held.ts';
+import type { Held } from './held.ts';
+import { Hold, heldAtMost } from './hold.ts';
 import type { DetectDeadlock } from './options.ts';
 import { enclosingHolds } from './run-inside.ts';
 import { errorWithMessage, messageOfError, prefixed } from '../../util/message.ts';

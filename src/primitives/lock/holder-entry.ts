@@ -9,7 +9,7 @@ import { isTerminating } from '../../protocol/terminating.ts';
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Caller } from '../hold/backend.ts';
-import type { Hold } from '../hold/held.ts';
+import type { Hold } from '../hold/hold.ts';
 import { LocalTurns, WATCH_AFTER_MS } from './local-turns.ts';
 import { MetadataPublisher } from './metadata-publisher.ts';
 import { downgrade, writeData } from './own-entry.ts';

@@ -2,7 +2,7 @@ import { withUntil } from '../../protocol/metadata.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { inBackground, pause } from '../../util/clock.ts';
-import type { Hold } from '../hold/held.ts';
+import type { Hold } from '../hold/hold.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { CYCLE, MetadataBatch } from './metadata-batch.ts';
 import { updateMetadata } from './own-entry.ts';

@@ -2,7 +2,7 @@ import { EXPIRING_FIELD } from '../../../protocol/expiry.ts';
 import { UNWANTED } from '../../../util/abort.ts';
 import { inBackground, pause } from '../../../util/clock.ts';
 import { HoldAll, type HeldAll } from '../../hold/held-all.ts';
-import { Hold } from '../../hold/held.ts';
+import { Hold } from '../../hold/hold.ts';
 import type { LockAll } from '../../hold/lock-all.ts';
 import type { ExclusiveSpec, LockContext } from '../context.ts';
 import { HolderEntry } from '../holder-entry.ts';

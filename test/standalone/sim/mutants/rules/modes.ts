@@ -54,16 +54,19 @@ export const modes: Rules = {
   'expired-hold-stays-valid': {
     section: 'docs/protocol/locks.md#hold-time-limit',
     without: 'The next caller in the process begins while the first one still relies on the lock.',
-    file: 'src/primitives/hold/held.ts',
+    file: 'src/primitives/hold/hold.ts',
     find: `
       #expire(): void {
         if (this.#state !== 'held') return;
-        this.#end('lost');
     `,
     replace: `
       #expire(): void {
-        if (this.loss) return;
-        this.#cancelExpiry();
+        if (this.loss || this.#state !== 'held') return;
+        this.#expireOnce();
+        this.#state = 'held';
+      }
+
+      #expireOnce(): void {
     `,
     shownBy: { scenario: 'limits', seeds: [1, 20] },
   },
