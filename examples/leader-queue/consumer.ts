@@ -31,7 +31,7 @@ async function runWorker(
   // A handover lets waiting jobs finish. After a loss they give up, or the process would exit for stuck work.
   const lost = new AbortController();
   void untilAborted(signal).then(() => {
-    if (isLeaseholdError(signal.reason, 'LOST')) lost.abort(signal.reason);
+    if (isLeaseholdError(signal.reason, 'LOST')) lost.abort(); // with the term's reason, running jobs would stop too
   });
   // A closed worker cannot run again, so each term creates its own.
   const worker = new Worker('orders', (job: Job<Order>) => ship(leasehold, job, lost.signal), {

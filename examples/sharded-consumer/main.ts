@@ -3,7 +3,7 @@
  * while consumers start, stop, freeze and crash.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect } from 'leasehold';
+import { connect, untilAborted, type OwnedShard } from 'leasehold';
 import { Pool } from 'pg';
 import { callCourier } from './courier.ts';
 import { SHARDS, enter, nextOrder, send } from './orders.ts';
@@ -17,15 +17,19 @@ database.on('error', (error) => console.error(error.message));
 // A failure, such as a database outage, is printed as a warning, and the shard's callback is restarted with a delay.
 const leasehold = await connect({ releaseOnSignals: true });
 
-await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, fence }) => {
+await leasehold.shards('orders', { count: SHARDS }).run(async (owned) => {
+  // No request takes the signal, so this is a drain, and the next owner starts without the crash delay.
+  await Promise.all([consume(owned), untilAborted(owned.signal)]);
+});
+await database.end();
+
+async function consume({ shard, signal, fence }: OwnedShard): Promise<void> {
   const owner = { shard, fence, name: leasehold.identity };
   let isOwner = await enter(database, owner);
   while (isOwner && !signal.aborted) {
     const order = await nextOrder(database, shard);
     if (order === undefined) {
-      // `pause()` throws when the shard must be handed over. leasehold treats that error like a normal return from the
-      // callback.
-      await pause(LOOK_AGAIN_MS, undefined, { signal });
+      await pause(LOOK_AGAIN_MS);
     } else {
       await callCourier(order);
       // `send()` also returns false if the order is already marked as sent, for example after a lost response.
@@ -37,5 +41,4 @@ await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, 
   console.log(`too late: shard ${String(shard)} has a higher fencing token`);
   // If this process still owns the shard, a return would mark it as done, and nobody would send its orders.
   throw new Error('stale fencing token: if this persists, reset orders.shard.fence');
-});
-await database.end();
+}

@@ -10,6 +10,7 @@ import { startRedis } from '../../../harness/databases/redis.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 import { connect } from '../../../src/index.ts';
+import { delayAfterTerm } from '../../../src/protocol/last-term.ts';
 import { needs, REDIS } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
 
@@ -127,6 +128,7 @@ needs(REDIS).describe('the recipe leader-queue', () => {
       await drained.held.release();
       await b.printed(/^has shipped order drained$/);
       await b.finished;
+      expect(delayAfterTerm(await fixture().mustLease('orders'))).toBe(0);
       expect(await site.consumers()).toEqual(['a']);
       expect(await site.queue.getJobCounts()).toMatchObject({
         completed: 4 * BATCH + 2,

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { delayAfterTerm, lastTerm } from '../../../src/protocol/last-term.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { useFixture } from '../../support/fixture.ts';
@@ -67,6 +68,15 @@ async function sessionOf({ uid }: TestPod): Promise<Lease | undefined> {
 }
 
 describe('leasehold operator', () => {
+  test('leaves its election without a crash delay at SIGTERM', async () => {
+    const { program } = await startOperator();
+    const election = (): Promise<Lease | undefined> => fixture().lease('leasehold-operator');
+    await eventually('a leader', async () => (await election())?.spec?.holderIdentity);
+    await stop(program);
+    const lease = await fixture().mustLease('leasehold-operator');
+    expect([lastTerm(lease)?.reason, delayAfterTerm(lease)]).toEqual(['stopped', 0]);
+  });
+
   test('grants the lock of a terminated container to the next waiter, and reports the handover in logs, Events and metrics', async () => {
     const { program, url } = await startOperator();
     const [holder, waiter] = [await pod('holder'), await pod('waiter')];

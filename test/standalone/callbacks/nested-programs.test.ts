@@ -11,6 +11,7 @@ const kind = fc.constantFrom(...KINDS, 'election', 'election', 'job', 'shards');
 const programs: fc.Arbitrary<Program> = fc.record({
   kinds: fc.tuple(kind, kind, kind),
   retries: fc.boolean(),
+  swallows: fc.boolean(),
   requestMs: fc.constantFrom(700, 3_600_000),
   rivalLevel: level,
   limitedLevel: level,

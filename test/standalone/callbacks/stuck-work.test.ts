@@ -366,3 +366,23 @@ it('the report of a stuck leader names only the locks that its own work still wa
   await cluster.advance('1m');
   expect(warningsOf(leader)).toContain('it is waiting for lock oldest and 1 more.');
 });
+
+it('names the inner lock whose work has not got the signal of a stuck leader', async () => {
+  await using cluster = new TestCluster();
+  const leader = cluster.process('leader');
+  const { leasehold } = leader;
+  void leasehold.lock('unrelated').run(hang);
+  void leasehold
+    .election('x')
+    .run(({ signal }) =>
+      Promise.all([
+        leasehold.lock('stopped').run(hang, { signal }),
+        leasehold.lock('finished').run(() => undefined),
+        leasehold.lock('import').run(hang),
+      ]),
+    );
+  await cluster.advance('1s');
+  void leasehold.election('x').resign();
+  await cluster.advance('1m');
+  expect(warningsOf(leader)).toMatch(/working under lock import\. .* run\(work, \{ signal \}\)/);
+});

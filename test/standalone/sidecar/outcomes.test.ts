@@ -197,3 +197,16 @@ test.each([
     lastRuns: [{ outcome: 'failed', message: 'SystemExit' }],
   });
 });
+
+test.each([
+  ['done', 0],
+  ['interrupted', 3],
+])('after atMost, a run with the outcome %s delays the next by %i s', async (outcome, seconds) => {
+  const run = 'POST /jobs/x?every=1s&atMost=10s';
+  await a.request(`${run}&id=a`, 'p');
+  await cluster.advance('11s');
+  await a.finish('/jobs/x/a', outcome);
+  const from = b.now;
+  expect(await b.request(run)).toMatchObject({ status: 200 });
+  expect(Math.round((b.now - from) / 1_000)).toBe(seconds);
+});
