@@ -167,7 +167,7 @@ describe('openTelemetry', () => {
     (errorType: 'LOST' | 'EXPIRED'): Ending =>
     ({ tracing }) => {
       const clock = new VirtualHost(new VirtualTime());
-      const hold = { name: 'invoices', server: undefined, entry: { clock }, work: {} };
+      const hold = { name: 'invoices', server: undefined, entry: { clock }, callbacks: {} };
       tracing?.endHolds([{ ...hold, acquiredAt: clock.now() - 300 }], errorType);
     };
 
