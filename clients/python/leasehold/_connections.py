@@ -1,16 +1,13 @@
 """Kept-alive connections to the sidecar."""
 
 import http.client
+from collections import deque
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._descriptors import GuardedSocket, current_runtime
+from ._process import Process
 from ._time import timer
-
-if TYPE_CHECKING:
-    from collections import deque
-
-    from ._process import Process
 
 
 class Connection(http.client.HTTPConnection):

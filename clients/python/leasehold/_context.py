@@ -1,13 +1,12 @@
 """Which holds a thread or task has, or has inherited from the code that started it."""
 
-import asyncio
+import sys
 import threading
 from contextlib import suppress
 from contextvars import ContextVar, Token
-from typing import TYPE_CHECKING
+lazy import asyncio
 
-if TYPE_CHECKING:
-    from ._held import Held
+lazy from ._held import Held
 
 _entries: ContextVar[tuple[_Entry, ...]] = ContextVar("leasehold", default=())
 # Only its tokens matter: `reset` accepts a token in the context that created it, not in a copy.
@@ -61,6 +60,9 @@ def visible_holds() -> list[Held]:
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
+    # A blocking program must not pay for the import of asyncio.
+    if "asyncio" not in sys.modules:
+        return None
     try:
         return asyncio.get_running_loop()
     except RuntimeError:

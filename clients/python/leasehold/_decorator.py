@@ -1,16 +1,14 @@
 """Runs the whole body of a decorated function under a hold."""
 
-import asyncio
 import functools
-import inspect
-from collections.abc import Callable
-from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, cast
+import sys
+from collections.abc import AsyncGenerator, Callable, Generator
+from typing import Any, cast
+lazy import asyncio
+lazy import inspect
+lazy from concurrent.futures import Future
 
 from ._scope import Owner, ReleaseOnExit, Scoped, cancel_on_loss
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, Generator
 
 
 def is_async(function: object) -> bool:
@@ -33,7 +31,11 @@ def _is_kind(function: object, test: Callable[[object], bool]) -> bool:
 
 def _is_unfinished(result: object) -> bool:
     try:
-        return isinstance(result, (Future, asyncio.Future)) and not result.done()
+        # A program that has not imported a module has none of its futures.
+        is_future = ("concurrent.futures" in sys.modules and isinstance(result, Future)) or (
+            "asyncio" in sys.modules and isinstance(result, asyncio.Future)
+        )
+        return is_future and not cast("Future[object]", result).done()
     except Exception:
         # A subclass or a proxy can raise here. Such a future only carries a value.
         return False

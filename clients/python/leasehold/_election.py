@@ -1,12 +1,12 @@
 """Leader election."""
 
-import asyncio
 import logging
 import sys
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
+from types import TracebackType
+lazy import asyncio
 
 from ._claim import Claim
 from ._decorator import reject_deferred
@@ -22,10 +22,6 @@ from ._scope import Owner, Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
 from ._time import Duration, wait_seconds
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable
-    from types import TracebackType
 
 
 class Election(Scoped):

@@ -1,10 +1,10 @@
 """An event that threads and asyncio tasks can wait for."""
 
-import asyncio
 import math
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+lazy import asyncio
 
 from ._time import timer
 

@@ -1,10 +1,11 @@
 """What a caller has between acquire and release, and its renewal in the background."""
 
-import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, NoReturn, Self
+from types import TracebackType
+from typing import NoReturn, Self
+lazy import asyncio
 
 from . import _context, _time
 from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
@@ -12,12 +13,8 @@ from ._errors import LeaderReturned, LeaseholdError, LockLost
 from ._event import Event
 from ._interrupter import Interrupter
 from ._keepalive_threads import call_later, start_or_warn
-from ._threads import in_thread
-
-if TYPE_CHECKING:
-    from types import TracebackType
-
-    from ._leader import LeaderMonitor
+from ._threads import to_completion
+lazy from ._leader import LeaderMonitor
 
 # All times are in seconds.
 RELEASE_TIMEOUT = 3.0
@@ -283,8 +280,7 @@ class Held:
 
     async def _exit_async(self, error: BaseException | None) -> None:
         if send := self._prepare_release(error):
-            # The interpreter waits for this thread, so the release also survives the event loop.
-            await in_thread(send, daemon=False)
+            await to_completion(send)
         if error is None:
             self._raise_if_lost()
 

@@ -5,12 +5,12 @@ import json
 import os
 import re
 import socket
-import traceback
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, closing, suppress
 from typing import Any, Protocol
 from urllib.parse import quote, urlsplit
+lazy import traceback
 
 from ._connections import Connection, Pool, close
 from ._descriptors import GuardedSocket

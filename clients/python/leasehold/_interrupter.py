@@ -1,7 +1,7 @@
 """Cancels asyncio work when its hold ends."""
 
-import asyncio
 from contextlib import suppress
+lazy import asyncio
 
 from ._context import is_internal, running_loop
 from ._event import Event

@@ -1,9 +1,10 @@
 """Jobs that run once per tick, in one of all processes."""
 
 import functools
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, overload
+from datetime import datetime
+from typing import Any, overload
 
 from ._decorator import is_async, is_async_generator, is_generator, reject_deferred
 from ._errors import LockTimeout
@@ -12,10 +13,6 @@ from ._resource import Resource, acquire, acquire_async
 from ._scope import Owner
 from ._status import JobStatus, parse_job_status
 from ._threads import in_thread
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Coroutine
-    from datetime import datetime
 
 
 @dataclass(frozen=True)

@@ -3,16 +3,13 @@
 import logging
 import os
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from . import _context, _time
 from ._errors import LeaderReturned
 from ._event import Event
+from ._held import Held
 from ._log import warn
 from ._process import start_thread
-
-if TYPE_CHECKING:
-    from ._held import Held
 
 # All times are in seconds.
 # The next leader can start 3 seconds after a loss, or after a quarter of a short `hold`.

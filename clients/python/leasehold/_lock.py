@@ -3,7 +3,8 @@
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from types import EllipsisType, TracebackType
+from typing import Any
 
 from ._claim import Claim
 from ._decorator import decorate
@@ -14,9 +15,6 @@ from ._scope import Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
 from ._time import Duration, wait_seconds
-
-if TYPE_CHECKING:
-    from types import EllipsisType, TracebackType
 
 
 class Lock(Scoped):

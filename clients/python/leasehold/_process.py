@@ -7,12 +7,11 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from ._connections import Connection
-    from ._process_connection import ProcessConnection
-    from ._reserved import ReservedConnections
+lazy from ._connections import Connection
+lazy from ._process_connection import ProcessConnection
+lazy from ._reserved import ReservedConnections
+lazy from ._threads import IdleThread
 
 
 class Process:
@@ -31,6 +30,8 @@ class Process:
         """The TTL of each sidecar URL that has responded."""
         self.pending_keepalives: deque[Callable[[], None]] = deque()
         self.keepalives_scheduled = False
+        self.idle_threads: dict[bool, list[IdleThread]] = {False: [], True: []}
+        """The threads that wait for another request of asyncio, by whether they are daemons."""
         self.warned: set[str] = set()
 
     @property
@@ -61,8 +62,13 @@ def has_children() -> bool:
     return True
 
 
+def has_native_threads() -> bool:
+    """False after monkey-patching, as by gevent."""
+    return _thread.start_new_thread.__module__ == "_thread"
+
+
 def start_thread(target: Callable[[], object], *, daemon: bool = True) -> None:
-    if _thread.start_new_thread.__module__ == "_thread":
+    if has_native_threads():
         threading.Thread(target=target, name="leasehold", daemon=daemon).start()
     else:
         # A monkey-patched Thread cannot start in a signal handler, and fails to end in a fork.

@@ -5,18 +5,13 @@ counts only after the sidecar has responded on it, and a renewal waits for one t
 """
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
 
+from ._connections import Connection, Pool
 from ._event import Event
 from ._process import start_thread
 from ._time import timer
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
-
-    from ._connections import Connection, Pool
 
 MAX_RESERVED = 8
 # In seconds. The sidecar closes a connection that has been idle for 75 seconds.

@@ -1,10 +1,10 @@
 """A named lock, election or job at the sidecar, and the steps to acquire it."""
 
-import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from urllib.parse import quote
+lazy import asyncio
 
 from ._claim import TRY_TIMEOUT, Claim
 from ._context import running_loop, unreleased_holds

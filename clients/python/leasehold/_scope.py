@@ -2,19 +2,15 @@
 
 import sys
 from abc import ABC, abstractmethod
+from collections.abc import Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from types import FrameType, TracebackType
 
+from ._event import Event
 from ._held import Held
 from ._interrupter import Interrupter
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
-    from types import FrameType, TracebackType
-
-    from ._event import Event
 
 
 @contextmanager

@@ -1,17 +1,13 @@
 """A client for unit tests. It needs no sidecar and opens no socket."""
 
+from collections.abc import Generator
 from contextlib import contextmanager
 from contextvars import Context
-from typing import TYPE_CHECKING
 
 from ._client import Client, default_overrides
 from ._fake_sidecar import FakeSidecar
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
-
-    from ._held import Held
-    from ._lock import Lock
+from ._held import Held
+from ._lock import Lock
 
 __all__ = ["FakeClient"]
 

@@ -90,7 +90,7 @@ def test_a_release_completes_if_the_task_is_cancelled_during_it(fake):
 
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(main())
-    eventually(lambda: not fake.lock("x").status().held)
+    assert not fake.lock("x").status().held
 
 
 def test_a_blocked_event_loop_does_not_stop_renewals(fake, suspend):
