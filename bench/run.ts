@@ -73,6 +73,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'the clients compared with plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
     () => import('./sidecar/measure.ts'),
   ],
+  python: [
+    'the CPU time and threads of the Python client, and of its import (needs Python)',
+    () => import('./sidecar/python.ts'),
+  ],
   guard: ['the latency that the guard adds to a write', () => import('./guard/measure.ts')],
   start: [
     'load time, memory and connections of the built package',

@@ -13,6 +13,7 @@ from concurrent.futures import Future
 from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
+from cost import cost
 from rule import rule
 from share import share
 
@@ -344,4 +345,5 @@ def main(mode: str, api: str = "sync") -> None:
 
 
 if __name__ == "__main__":
-    rule(*sys.argv[2:]) if sys.argv[1] == "rule" else main(*sys.argv[1:])
+    program = {"rule": rule, "cost": cost}.get(sys.argv[1])
+    program(*sys.argv[2:]) if program else main(*sys.argv[1:])
