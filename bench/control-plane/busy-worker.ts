@@ -1,6 +1,7 @@
 /** One client of the scenarios in `busy.ts`. It has its own process, so that its heap and its CPU time are its own. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SILENT_LOGGER } from '../../harness/util/silent-logger.ts';
 import { serve } from '../../harness/process/worker.ts';
 import { collectGarbage } from '../../harness/util/collected.ts';
 import type * as Library from '../../src/index.ts';
@@ -40,7 +41,7 @@ serve({
   async connect(options: Library.ConnectOptions) {
     const url = new URL('../../dist/index.js', import.meta.url);
     const { connect } = (await import(url.href)) as typeof Library;
-    leasehold = await connect({ ...options, onEvent: () => undefined });
+    leasehold = await connect({ ...options, logger: SILENT_LOGGER });
     await leasehold.lock('warm-up').run(() => undefined);
     heapBefore = heapUsed();
   },

@@ -1,6 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { SILENT_LOGGER } from '../../harness/util/silent-logger.ts';
 import { serve } from '../../harness/process/worker.ts';
 import { monotonic } from '../../harness/util/statistics.ts';
 import type * as Library from '../../src/index.ts';
@@ -70,7 +71,9 @@ serve({
   async connect({ library, pods, ...options }: Clients) {
     const { connect } = (await import(pathToFileURL(library).href)) as typeof Library;
     for (const { name, kubeconfig } of pods) {
-      clients.push(await connect({ ...options, kubeconfig, identity: name, onEvent }));
+      clients.push(
+        await connect({ ...options, kubeconfig, identity: name, onEvent, logger: SILENT_LOGGER }),
+      );
     }
     eventLoopDelay.enable();
   },

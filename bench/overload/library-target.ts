@@ -1,9 +1,10 @@
+import { SILENT_LOGGER } from '../../harness/util/silent-logger.ts';
 import { connect } from '../../src/index.ts';
 import type { Target } from './target.ts';
 
 /** @param server - the name of a lock server; undefined for locks in Leases */
 export async function libraryTarget(server: string | undefined): Promise<Target> {
-  const leasehold = await connect({ onEvent: () => undefined });
+  const leasehold = await connect({ logger: SILENT_LOGGER });
   const locks = server === undefined ? leasehold : leasehold.server(server);
   return {
     call: (name, timeout) =>
