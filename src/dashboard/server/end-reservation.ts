@@ -22,8 +22,8 @@ export async function endReservation(run: RepairRun, action: Action): Promise<nu
   if (!record || !shown) return hasEnded();
   const { since } = shown.entry;
   run.facts([
-    ['reserved by', owner],
-    ['reason given', storedReservation(shown.session)?.reason ?? 'none'],
+    ['owner', owner],
+    ['purpose', storedReservation(shown.session)?.reason ?? 'none'],
     ['since', since === undefined ? 'unknown' : new Date(since).toISOString()],
     ['queue', `${String(record.queue.length)} waiting`],
   ]);

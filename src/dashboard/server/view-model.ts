@@ -67,13 +67,14 @@ export class ViewModel {
     this.#found = found;
     this.#checkedAt = at;
     for (const problem of previous) this.#unlisted.set(problem.id, { problem, since: at });
-    for (const { id } of all) this.#unlisted.delete(id);
+    for (const { id } of found) this.#unlisted.delete(id);
+    const current = new Set(all.map(({ id }) => id));
     for (const [id, { since }] of this.#unlisted) {
       if (at - since > SHOW_RESOLVED_MS) this.#unlisted.delete(id);
     }
     const diagnosis = new Diagnosis(snapshot, podContext.restarts);
     const resolved = [...this.#unlisted.values()].flatMap(({ problem, since }) =>
-      afterRecovery(problem, since, diagnosis),
+      current.has(problem.id) ? [] : afterRecovery(problem, since, diagnosis),
     );
     const problems = [...found, ...resolved];
     if (JSON.stringify(problems) === JSON.stringify(this.#problems)) return undefined;

@@ -39,7 +39,7 @@ export function LockSection({
   return (
     <>
       <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
-        {paused && <p>The lock is paused. Holders keep it, and nobody else can acquire it.</p>}
+        {paused && <p>Nobody can acquire the lock until it is resumed.</p>}
         {permits && !paused && (
           <p>
             {permitsInUse(permits)}

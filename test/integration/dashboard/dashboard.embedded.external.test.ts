@@ -601,12 +601,12 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
     const dialog = page.getByRole('dialog');
     const press = async (name: string, permits?: string): Promise<void> => {
-      await page.getByRole('button', { name }).click();
+      await page.getByRole('button', { name, exact: true }).click();
       if (permits !== undefined) {
         await dialog.getByRole('textbox').fill(permits);
         await dialog.getByRole('button', { name: 'Continue' }).click();
       }
-      await dialog.getByRole('button', { name }).click();
+      await dialog.getByRole('button', { name, exact: true }).click();
       await dialog.getByText('Done', { exact: true }).waitFor();
       await dialog.getByRole('button', { name: 'Close' }).click();
     };

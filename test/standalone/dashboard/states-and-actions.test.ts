@@ -162,6 +162,20 @@ describe('a paused lock', () => {
   });
 });
 
+it('a waiter is not blamed in the moment after its lock was resumed', async () => {
+  await start(scene.app('a').leasehold.semaphore('x', { permits: 2 }).acquire());
+  scene.annotate('x', { 'leasehold.dev/permits': 'limit=0 stated=2' });
+  const waiter = scene.app('b', 60);
+  await start(waiter.leasehold.semaphore('x', { permits: 2 }).acquire());
+  await scene.advance('1m');
+  await scene.open();
+  waiter.host.pause();
+  await scene.press(scene.problems[0]?.action);
+  waiter.host.resume();
+  await scene.advance('2s');
+  expect([...scene.states]).toEqual(['paused', 'resolved']);
+});
+
 describe('a reservation', () => {
   it('is listed once it has blocked a waiter for five minutes, whatever its TTL', async () => {
     await start(scene.reserve('x', 'alice'));
