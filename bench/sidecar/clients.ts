@@ -13,6 +13,7 @@ const SERVICE = 'sidecar';
 const ROUNDS = 30;
 /** These rounds are not counted, because the JITs of Node and Java still compile. */
 const WARM_UP_ROUNDS = 30;
+const JAVA_CALLERS = 50;
 
 /**
  * The two backends in which the sidecar can store a lock. The lock server is the faster backend, so it shows a client
@@ -50,8 +51,25 @@ export async function measureClients(testbed: Testbed): Promise<Figure[]> {
         meaning: `a free lock ${what}: the client ${client.toFixed(2)} ms, two plain requests ${http.toFixed(2)} ms`,
       });
     }
+    if (language === 'java') {
+      figures.push(await javaThreads(program, `${sidecar.url}/servers/${SERVICE}`));
+    }
   }
   return figures;
+}
+
+/** Virtual threads are cheap only if the client starts no platform thread for each of them. */
+async function javaThreads(program: string, url: string): Promise<Figure> {
+  await using driver = new Driver(program, ['bench'], { DRIVER_URL: url });
+  // The first lock starts the threads that the client needs for any number of callers.
+  await driver.ok('threads', { name: 'threads', n: 1 });
+  const { threads } = await driver.ok('threads', { name: 'threads', n: JAVA_CALLERS });
+  return {
+    name: 'java/threads',
+    value: Number(threads),
+    atMost: 10,
+    meaning: `further platform threads for ${String(JAVA_CALLERS)} virtual threads with short holds`,
+  };
 }
 
 /**

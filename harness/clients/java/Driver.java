@@ -150,6 +150,9 @@ public final class Driver {
             case "bench" -> {
                 return "nanos=" + Bench.run(client, arguments.get("via"), name, Integer.parseInt(arguments.get("n")));
             }
+            case "threads" -> {
+                return "threads=" + Bench.furtherThreads(client, name, Integer.parseInt(arguments.get("n")));
+            }
             case "fake-lose" -> fake.lose(name);
             case "fake-request" -> fake.requestRelease(name, arguments.get("reason"));
             case "fake-unavailable" -> fake.setUnavailable(Boolean.parseBoolean(arguments.get("on")));

@@ -23,10 +23,12 @@ final class SupervisedHttpClient {
 
     private static SupervisedHttpClient current;
 
-    // A proxy cannot reach this Pod's localhost.
     private final HttpClient client = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
+            // A proxy cannot reach this Pod's localhost.
             .proxy(HttpClient.Builder.NO_PROXY)
+            // Reading a small response never blocks. The default pool would start a thread for each concurrent one.
+            .executor(Runnable::run)
             .build();
 
     /** Creates a client with a connection pool of its own. */
