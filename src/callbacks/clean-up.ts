@@ -7,6 +7,7 @@ import { CallbackScope } from './callback-scope.ts';
 const STEP_DOWN_MS = 250;
 
 const PENDING = Symbol('pending');
+const STILL_PENDING = Promise.resolve(PENDING);
 
 /**
  * Waits for a clean-up of leasehold itself, such as a release, which can take as long as an outage. That wait must not
@@ -35,7 +36,7 @@ export async function waitAtMost(
   limitMs: number,
 ): Promise<void> {
   // A handover inside the process is already over, and a timer would add a fifth to its cost.
-  if ((await Promise.race([cleanUp, PENDING])) !== PENDING) return;
+  if ((await Promise.race([cleanUp, STILL_PENDING])) !== PENDING) return;
   const limit: PromiseWithResolvers<void> = Promise.withResolvers();
   await Promise.race([cleanUp, limit.promise]).finally(clock.schedule(limitMs, limit.resolve));
 }

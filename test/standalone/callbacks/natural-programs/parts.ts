@@ -12,6 +12,7 @@ import {
   Locked,
   WhileLeading,
 } from '../../../../src/adapters/nestjs/index.ts';
+import { Redlock } from '../../../../src/adapters/redlock/redlock.ts';
 import { untilAborted, type Held, type Leadership } from '../../../../src/index.ts';
 import type { TestProcess } from '../../../../src/testing/index.ts';
 import { sigterm, type Program, type World } from './world.ts';
@@ -46,6 +47,13 @@ export function lock(work: Work<Held>): Run {
 
 export function lockAll(work: Work): Run {
   return (p, w) => p.leasehold.lockAll(['l', 'm']).run(callback(work, p, w));
+}
+
+export function redlock(work: Work): Run {
+  return (p, w) =>
+    new Redlock(p.leasehold, { retryCount: -1 }).using(['l'], 60_000, (signal) =>
+      callback(work, p, w)({ signal }),
+    );
 }
 
 export function job(work: Work): Run {

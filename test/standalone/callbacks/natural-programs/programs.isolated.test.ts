@@ -3,8 +3,13 @@
  * lists under the limits of stopping work.
  */
 import { describe, expect, test } from 'vitest';
-import { isLeaseholdError, untilAborted, type Held } from '../../../../src/index.ts';
-import type { TestProcess } from '../../../../src/testing/index.ts';
+import {
+  isLeaseholdError,
+  untilAborted,
+  type Held,
+  type LeaseholdEvent,
+} from '../../../../src/index.ts';
+import type { TestProcess, TestProcessOptions } from '../../../../src/testing/index.ts';
 import {
   catchAndLog,
   checkBetweenSteps,
@@ -23,6 +28,7 @@ import {
   nest,
   outage,
   pm2,
+  redlock,
   resign,
   shard,
   startWorker,
@@ -38,6 +44,8 @@ type Programs = Record<string, Program>;
 function between(min: number, max: number): number {
   return expect.toSatisfy((seconds: number) => seconds >= min && seconds <= max) as number;
 }
+
+const UNSTOPPED = { stop: ignore, isAlone: true };
 
 const CUTS_A_REQUEST: Programs = {
   'a leader that catches and logs': { run: leader(catchAndLog), expected: { gap: 3.1, exit: 0 } },
@@ -88,6 +96,10 @@ const CUTS_A_REQUEST: Programs = {
   'a shard that catches and logs': { run: shard(catchAndLog), expected: { gap: 3, exit: 3 } },
   'a lock that catches and logs': { run: lock(catchAndLog), expected: { gap: 3, exit: 3 } },
   'lockAll with a timer and untilAborted': { run: lockAll(timer()), expected: { gap: 3, exit: 3 } },
+  "redlock's using() that catches and logs": {
+    run: redlock(catchAndLog),
+    expected: { gap: between(3, 3.5), exit: 3 },
+  },
   'a job with retries that catches and logs': {
     run: job(catchAndLog),
     expected: { gap: 3, exit: 0 },
@@ -169,7 +181,10 @@ const STOPS_IN_ORDER: Programs = {
     expected: { gap: 0 },
   },
   'a leader that drains, and has a listener that logs': {
-    run: leader(({ signal }) => (signal.addEventListener('abort', ignore), untilAborted(signal))),
+    run: leader(({ signal }) => {
+      signal.addEventListener('abort', ignore);
+      return untilAborted(signal);
+    }),
     expected: { gap: 3.1, exit: 0 },
   },
   'a leader that drains after a request with its signal has ended': {
@@ -207,6 +222,27 @@ const STOPS_IN_ORDER: Programs = {
     run: shard(checkBetweenSteps),
     expected: { gap: 3.5, exit: 3.5 },
   },
+  'shards that check between steps, when a member joins': {
+    async run(p, w) {
+      const lastSteps = new Map<number, number>();
+      let longestPause = 0;
+      const consume = (member: TestProcess): Promise<void> =>
+        member.leasehold.shards('s', { count: 8 }).run(async (owned) => {
+          for (; !owned.signal.aborted; await member.sleep(100)) {
+            const last = lastSteps.get(owned.shard) ?? w.cluster.now;
+            longestPause = Math.max(longestPause, w.secondsSince(last));
+            lastSteps.set(owned.shard, w.cluster.now);
+          }
+        });
+      w.started(p);
+      void consume(p);
+      void p.sleep('5s').then(() => consume(w.outside));
+      await p.sleep('30s');
+      w.note(`pauses for ${String(longestPause)} s`);
+    },
+    ...UNSTOPPED,
+    expected: { notes: ['pauses for 3.1 s'] },
+  },
   'a job that drains': { run: job(idle), expected: { gap: 0, exit: 0 } },
   'an idle @WhileLeading': { run: nest(idle), stop: closeApp, expected: { gap: 0.1, exit: 0 } },
   'an idle @Locked in a leader': {
@@ -240,6 +276,10 @@ const STOPS_IN_ORDER: Programs = {
   'lockAll that takes no signal': {
     run: lockAll((_, p) => p.sleep(10_800)),
     expected: { gap: 0.5, exit: 0.5 },
+  },
+  "redlock's using() that drains": {
+    run: redlock(idle),
+    expected: { gap: between(0, 0.5), exit: 0 },
   },
   'lockAll that drains': { run: lockAll(idle), expected: { gap: 0, exit: 0 } },
   'a lock with a request that must finish': {
@@ -282,14 +322,13 @@ function overrun(work: Work): Pick<Program, 'run' | 'stop' | 'isAlone'> {
   const options = { every: '1h', atMost: '12300ms' };
   return {
     run: (p, w) => p.leasehold.job('j', options).tryRun((run) => (w.started(p), work(run, p, w))),
-    stop: ignore,
-    isAlone: true,
+    ...UNSTOPPED,
   };
 }
 
 /** The callback of a lock, which nothing stops. */
 function undisturbed(work: Work<Held>): Pick<Program, 'run' | 'stop' | 'isAlone'> {
-  return { run: lock(work), stop: ignore, isAlone: true };
+  return { run: lock(work), ...UNSTOPPED };
 }
 
 function pay(p: TestProcess, w: World, account: string, signal: AbortSignal): Promise<void> {
@@ -449,8 +488,7 @@ const tryEachItem: Work<unknown> = async (_, p, w) => {
   }
 };
 const AFTER_EXPIRY = {
-  stop: ignore,
-  isAlone: true,
+  ...UNSTOPPED,
   expected: { notes: ['EXPIRED', 'after 5 s', 'resolved', 'resolved', 'resolved'] },
 };
 
@@ -462,8 +500,82 @@ const TRIES_AFTER_EXPIRY: Programs = {
   'in a shard': { run: shard(tryEachItem), ...AFTER_EXPIRY },
 };
 
+/** Plays a program for that long, and stops nothing. */
+function forMinutes(minutes: number, run: Program['run'], notes: string[]): Program {
+  return {
+    run: (p, w) => (w.started(p), run(p, w)),
+    ...UNSTOPPED,
+    stopAfterMs: minutes * 60_000,
+    expected: { notes },
+  };
+}
+
+/** The first run fails, and the second repeats its tick. Notes how `trigger` ends. */
+function catchUp(isAwaited: boolean): Program['run'] {
+  return (p, w) => {
+    const report = p.leasehold.job('j', { every: '10m', atMost: '5m' });
+    let runs = 0;
+    return report.run(async () => {
+      runs += 1;
+      if (runs === 1) throw new Error('once');
+      const [first] = (await report.status()).unfinishedTicks;
+      if (runs > 2 || !first) return;
+      const triggered = w.noteEnd(report.trigger({ tick: first.tick }));
+      if (isAwaited) await triggered;
+    });
+  };
+}
+
+/** A Pod for each tick of 5 minutes. The work of the first hangs. */
+function cronJob(options: TestProcessOptions): Program['run'] {
+  return async (_, w) => {
+    for (const name of ['1', '2', '3', '4', '5']) {
+      const onEvent = ({ type }: LeaseholdEvent) => type === 'exiting' && w.note(`${name} exits`);
+      const pod = w.cluster.process(name, { ...options, onEvent });
+      const work = () => (name === '1' ? new Promise(ignore) : undefined);
+      const call = pod.leasehold.job('j', { every: '5m', atMost: '1m' }).tryRun(work);
+      void call.then((result) => w.note(`${name} ${result ? 'runs' : 'skips'}`), ignore);
+      await w.outside.sleep('5m');
+    }
+  };
+}
+
+const JOBS: Programs = {
+  'a run that triggers an unfinished tick': forMinutes(30, catchUp(false), ['resolved']),
+  'a run that waits for its own trigger': forMinutes(30, catchUp(true), ['REENTRANT']),
+  'a trigger during a run, and then a pause': forMinutes(
+    60,
+    async (p, w) => {
+      const report = p.leasehold.job('j', { every: '1h', atMost: '50m' });
+      void report.run(() => (w.note('runs'), p.sleep('5m')));
+      await report.trigger();
+      await p.sleep('1m');
+      await report.trigger();
+      await report.pause({ reason: 'migration' });
+      w.note('paused');
+    },
+    ['runs', 'paused', 'runs'],
+  ),
+  'a CronJob whose work hangs': forMinutes(25, cronJob({}), [
+    '2 skips',
+    '3 skips',
+    '4 skips',
+    '1 exits',
+    '5 runs',
+  ]),
+  'a CronJob with exitOnStuckWork whose work hangs': forMinutes(
+    25,
+    cronJob({ exitOnStuckWork: true }),
+    ['1 exits', '2 runs', '3 runs', '4 runs', '5 runs'],
+  ),
+};
+
 const logsStart = (p: TestProcess, w: World) => ({
-  console: { log: (line: string) => line !== 'stopped' && w.started(p) },
+  console: {
+    log(line: string) {
+      if (line !== 'stopped') w.started(p);
+    },
+  },
 });
 
 const GUIDES: Programs = {
@@ -535,11 +647,11 @@ const GUIDES: Programs = {
   },
   'the shards': {
     run: guide('shards-and-counters', 'processOrders', (p, w) => {
-      let isFirst = true;
+      let current: AbortSignal | undefined;
       const processOrders = (number: number, signal: AbortSignal): Promise<void> => {
         if (number > 0) return untilAborted(signal);
-        if (isFirst) w.started(p);
-        isFirst = false;
+        if (signal !== current) w.started(p);
+        current = signal;
         return w.invoice(signal).catch(ignore);
       };
       return { processOrders };
@@ -576,6 +688,7 @@ describe.each([
   ['work that stops in order', STOPS_IN_ORDER],
   ['a lock inside other work', LOCK_INSIDE_OTHER_WORK],
   ['tryRun after an expiry', TRIES_AFTER_EXPIRY],
+  ['jobs', JOBS],
   ['the programs of the guides', GUIDES],
   ['services', SERVICES],
 ])('%s', (_, programs) => {
