@@ -1,7 +1,6 @@
-import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startElector } from '../../harness/cluster/elector.ts';
-import { connect } from '../../src/index.ts';
+import { connect, untilAborted } from '../../src/index.ts';
 
 /** A healthy process without a rival. It has default settings, and requests its lock again after a loss. */
 export interface Holder extends AsyncDisposable {
@@ -68,8 +67,7 @@ async function startLeasehold(target: Target, primitive: 'election' | 'lock'): P
   const holds: Hold[] = [];
   const work = async (hold: Hold): Promise<void> => {
     holds.push(hold);
-    const ended = AbortSignal.any([hold.signal, stop.signal]);
-    if (!ended.aborted) await once(ended, 'abort');
+    await Promise.race([untilAborted(hold.signal), untilAborted(stop.signal)]);
   };
   const lock = primitive === 'lock' ? leasehold.lock(name) : leasehold.election(name);
   const running = (async () => {

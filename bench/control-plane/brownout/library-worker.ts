@@ -1,7 +1,6 @@
 /** Runs many clients in one process, each with its own session and connections. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
-import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { serve } from '../../../harness/process/worker.ts';
@@ -36,9 +35,12 @@ subscribe('net.client.socket', () => {
   client.connections += 1;
 });
 
+/** Set by `start`. */
+let library: typeof Library;
+
 async function keep(client: Client, hold: Hold, minValidMs = 0): Promise<void> {
   client.isWorking = () => !hold.signal.aborted && hold.validFor > minValidMs;
-  if (!hold.signal.aborted) await once(hold.signal, 'abort');
+  await library.untilAborted(hold.signal);
   lost += 1;
 }
 
@@ -76,7 +78,8 @@ async function repeat(work: () => Promise<unknown>): Promise<never> {
 serve({
   async start(options: GroupOptions & { readonly workload: Workload }) {
     const { kubeconfig, namespace, size, standbys, workload } = options;
-    const { connect } = (await import(pathToFileURL(options.library).href)) as typeof Library;
+    library = (await import(pathToFileURL(options.library).href)) as typeof Library;
+    const { connect } = library;
     const settings = {
       kubeconfig,
       namespace,

@@ -14,7 +14,7 @@ import { FaultyServer } from './server.ts';
 import { installVirtualGlobals } from './virtual-globals.ts';
 
 const entry = pathToFileURL(process.env.LEASEHOLD_SWEEP_ENTRY ?? '');
-const { connect } = (await import(entry.href)) as typeof Library;
+const { connect, untilAborted } = (await import(entry.href)) as typeof Library;
 const kubeconfig = join(import.meta.dirname, 'kubeconfig.yaml');
 
 async function run({ cell, seed }: { cell: Cell; seed: number }): Promise<Result> {
@@ -60,7 +60,11 @@ function summaryOf({ code, message }: Library.LeaseholdError): string {
 
 function recover({ cell, seed }: { cell: RecoveryCell; seed: number }) {
   const settings = { kubeconfig, checkPermissions: false };
-  return runRecoveryCell((options) => connect({ ...settings, ...options }), cell, seed);
+  return runRecoveryCell(
+    { connect: (options) => connect({ ...settings, ...options }), untilAborted },
+    cell,
+    seed,
+  );
 }
 
 serve({ run, recover, stop: () => Promise.resolve() });

@@ -1,5 +1,4 @@
 /** Runs clients against a {@link WeakServer}. `LEASEHOLD_SWEEP_ENTRY` selects another build than the sources. */
-import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { join } from 'node:path';
 import { serve } from '../../../../harness/process/worker.ts';
@@ -61,7 +60,7 @@ async function runFleet(scenario: FleetScenario): Promise<FleetResult> {
   let lostHolds = 0;
   const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
     working += 1;
-    await once(signal, 'abort');
+    await library.untilAborted(signal);
     working -= 1;
     lostHolds += 1;
   };

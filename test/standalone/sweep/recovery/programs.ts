@@ -1,10 +1,11 @@
-import { once } from 'node:events';
 import type { Leasehold } from '../../../../src/index.ts';
 import { sleep } from '../virtual-globals.ts';
 import type { Conditions } from './faults.ts';
 
 interface Context extends Conditions {
   readonly client: Leasehold;
+  /** That of the library under test, which knows only its own drains. */
+  readonly untilAborted: (signal: AbortSignal) => Promise<void>;
   /** Unique to the client. */
   readonly name: string;
   /** The time from the start of the program until the last outage ends. */
@@ -15,9 +16,12 @@ interface Context extends Conditions {
 const ignore = (): undefined => undefined;
 
 /** A hold counts as a success for as long as it lasts. */
-async function keep({ score }: Context, { signal }: { signal: AbortSignal }): Promise<void> {
+async function keep(
+  { score, untilAborted }: Context,
+  { signal }: { signal: AbortSignal },
+): Promise<void> {
   score.successes += 1;
-  await once(signal, 'abort');
+  await untilAborted(signal);
   score.successes -= 1;
   score.lostHolds += 1;
 }

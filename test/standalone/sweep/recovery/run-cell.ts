@@ -1,5 +1,5 @@
 import { Agent } from 'node:http';
-import type { ConnectOptions, Leasehold } from '../../../../src/index.ts';
+import type * as Library from '../../../../src/index.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { systemClock } from '../../../../src/kube/system-clock.ts';
 import { FaultyServer } from '../server.ts';
@@ -15,7 +15,7 @@ const START_GAP_MS = 5_000 / CLIENTS;
 const AFTERMATH_MS = 70_000;
 
 export async function runRecoveryCell(
-  connect: (options: ConnectOptions) => Promise<Leasehold>,
+  { connect, untilAborted }: Pick<typeof Library, 'connect' | 'untilAborted'>,
   cell: RecoveryCell,
   seed: number,
 ): Promise<Score> {
@@ -31,7 +31,8 @@ export async function runRecoveryCell(
   for (let index = 0; index < (cell.program === '20-terms' ? 1 : CLIENTS); index += 1) {
     const client = await connect({ ttl: cell.ttl, onEvent: () => undefined });
     const name = `client-${String(index)}`;
-    void PROGRAMS[cell.program]({ ...cell, client, name, endsInMs: endsAt - time.now, score });
+    const endsInMs = endsAt - time.now;
+    void PROGRAMS[cell.program]({ ...cell, client, untilAborted, name, endsInMs, score });
     await time.advance(START_GAP_MS);
   }
   await time.advance(endsAt + AFTERMATH_MS - time.now);
