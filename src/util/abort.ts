@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { asError } from './errors.ts';
 import { checkArguments, failCall, isSignal, type Signature } from './arguments.ts';
 import { addSharedListener, removeSharedListener } from './abort-listeners.ts';
+import { sharedByCopies } from './shared.ts';
 
 const UNTIL_ABORTED: Signature = {
   positional: [{ expected: 'an AbortSignal', accepts: isSignal }],
@@ -83,7 +84,8 @@ export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   });
 }
 
-const awaited = new WeakSet<AbortSignal>();
+/** A library or a bundler may give a callback another copy of leasehold than its client has. */
+const awaited = sharedByCopies('awaited signals', () => new WeakSet<AbortSignal>());
 
 /** Whether {@link untilAborted} was called with this signal. */
 export function isAwaited(signal: AbortSignal): boolean {

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { firstAbort } from '../../../src/util/abort.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { pause } from '../../../src/util/clock.ts';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import type { Leasehold } from '../../../src/index.ts';
@@ -66,7 +66,7 @@ export class VirtualEnvironment implements Environment {
       started.resolve({ fence: held.fence, overlaps: this.#working.size > 0 });
       protection.resolve(held);
       this.#working.add(process);
-      await firstAbort(held.signal, finished.signal);
+      await Promise.race([untilAborted(held.signal), untilAborted(finished.signal)]);
       if (!finished.signal.aborted) await pause(this.#clock, ignoresAbort ? Infinity : STOP_MS);
       this.#working.delete(process);
     });
@@ -102,7 +102,7 @@ export class VirtualEnvironment implements Environment {
       case 'a network outage':
       case 'a network outage and a shutdown':
         process.disconnect();
-        await this.until(firstAbort(held.signal));
+        await this.until(untilAborted(held.signal));
         process.reconnect();
         if (fault !== 'a network outage') void shutDown();
         break;

@@ -1,7 +1,7 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
 import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import { pause } from '../../../../src/util/clock.ts';
 import { isLeaseholdError, type LeaseholdError } from '../../../../src/util/errors.ts';
 import type { LeaseholdEvent } from '../../../../src/util/events.ts';
@@ -118,7 +118,8 @@ export class Pod {
   /** Does one piece of work. That of a holder lasts until {@link finish}. */
   work(signal = this.#stopping.signal): Promise<void> {
     this.continued();
-    if (this.role === 'holder') return firstAbort(signal, this.#finishing.signal);
+    if (this.role === 'holder')
+      return Promise.race([untilAborted(signal), untilAborted(this.#finishing.signal)]);
     return this.sleep(signal);
   }
 

@@ -2,7 +2,7 @@
  * Programs as users write them, and what a stop does to each. A title that begins with "limit" is a case that the manual
  * lists under the limits of stopping work.
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   isLeaseholdError,
   untilAborted,
@@ -44,6 +44,9 @@ type Programs = Record<string, Program>;
 function between(min: number, max: number): number {
   return expect.toSatisfy((seconds: number) => seconds >= min && seconds <= max) as number;
 }
+
+vi.resetModules();
+const otherCopy = await import('../../../../src/util/abort.ts');
 
 const UNSTOPPED = { stop: ignore, isAlone: true };
 
@@ -153,6 +156,10 @@ const STOPS_IN_ORDER: Programs = {
     // That is `preemptAfter`, and up to one renewal.
     expected: { gap: between(15, 17.5) },
   },
+  'an idle leader with untilAborted of another copy of leasehold': {
+    run: leader(({ signal }) => otherCopy.untilAborted(signal)),
+    expected: { gap: 0.1, exit: 0 },
+  },
   'a leader that drains for 1 s': {
     run: leader(({ signal }, p) => untilAborted(signal).then(() => p.sleep('1s'))),
     expected: { gap: 1.1, exit: 1 },
@@ -228,10 +235,11 @@ const STOPS_IN_ORDER: Programs = {
       let longestPause = 0;
       const consume = (member: TestProcess): Promise<void> =>
         member.leasehold.shards('s', { count: 8 }).run(async (owned) => {
-          for (; !owned.signal.aborted; await member.sleep(100)) {
+          while (!owned.signal.aborted) {
             const last = lastSteps.get(owned.shard) ?? w.cluster.now;
             longestPause = Math.max(longestPause, w.secondsSince(last));
             lastSteps.set(owned.shard, w.cluster.now);
+            await member.sleep(100);
           }
         });
       w.started(p);
@@ -611,7 +619,10 @@ const GUIDES: Programs = {
       setInterval(tick: () => void) {
         const cleared = new AbortController();
         const repeat = async (): Promise<void> => {
-          for (; !cleared.signal.aborted; await p.sleep('1s')) tick();
+          while (!cleared.signal.aborted) {
+            tick();
+            await p.sleep('1s');
+          }
         };
         w.started(p);
         void repeat();

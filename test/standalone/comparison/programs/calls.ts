@@ -2,15 +2,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { of } from 'rxjs';
 import type { TestProcess } from '../../../../src/testing/index.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import { deleteSessions, SERVICE } from '../../contract/protected-work.ts';
 import { inTestCluster, type Program, type Stage } from '../stage.ts';
 import { ENTRY_POINTS, type Work } from './entry-points.ts';
 
 const WORKS = {
-  'waits for its signal': () => (handle) => firstAbort(handle().signal),
+  'waits for its signal': () => (handle) => untilAborted(handle().signal),
   'rejects on its signal': () => (handle) =>
-    firstAbort(handle().signal).then(() => Promise.reject(new Error('aborted'))),
+    untilAborted(handle().signal).then(() => Promise.reject(new Error('aborted'))),
   'ignores its signal':
     ({ sleep }) =>
     () =>

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { Test } from '@nestjs/testing';
 import type { Leasehold, Lock, Status } from '../../../../src/index.ts';
-import { firstAbort } from '../../../../src/util/abort.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import { SERVICE } from '../../contract/protected-work.ts';
 import { FAULTS } from '../../sweep/faults.ts';
 import { sleep } from '../../sweep/virtual-globals.ts';
@@ -36,7 +36,7 @@ function askThenRun(lockOf: (client: Leasehold) => Pick<Lock, 'run' | 'requestRe
   return async ({ self }) => {
     const lock = lockOf(self);
     const work = async (): Promise<never> => {
-      for (;;) await lock.run(({ releaseRequested }) => firstAbort(releaseRequested));
+      for (;;) await lock.run(({ releaseRequested }) => untilAborted(releaseRequested));
     };
     void work();
     for (let round = 0; round < 10; round += 1) {
@@ -138,7 +138,7 @@ const USES: Record<string, Use> = {
     const stop = new AbortController();
     const leading = self
       .election('x')
-      .run(({ signal }) => firstAbort(signal), { signal: stop.signal });
+      .run(({ signal }) => untilAborted(signal), { signal: stop.signal });
     await sleep(PROPAGATION_MS);
     const next = rival.election('x').acquire();
     stop.abort();
@@ -181,7 +181,7 @@ const USES: Record<string, Use> = {
   },
   async shards({ self, rival, record }) {
     const shards = self.shards('x', { count: 2 });
-    const running = shards.run(({ signal }) => firstAbort(signal));
+    const running = shards.run(({ signal }) => untilAborted(signal));
     await sleep(10_000);
     record('status', (await rival.shards('x', { count: 2 }).status()).map(summaryOf));
     await Promise.all([running, self.close()]);

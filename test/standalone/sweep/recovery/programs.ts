@@ -4,7 +4,6 @@ import type { Conditions } from './faults.ts';
 
 interface Context extends Conditions {
   readonly client: Leasehold;
-  /** That of the library under test, which knows only its own drains. */
   readonly untilAborted: (signal: AbortSignal) => Promise<void>;
   /** Unique to the client. */
   readonly name: string;
