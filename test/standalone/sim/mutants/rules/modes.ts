@@ -46,8 +46,8 @@ export const modes: Rules = {
     section: 'docs/protocol/locks.md#callbacks',
     without:
       'The first rejected wait crashes a program without a `catch`, and its locks stay taken for a TTL.',
-    file: 'src/client/leasehold.ts',
-    find: 'this.#proxy.delayUntil(this.#untilAllClosed(this.#core.closed), maxDelayMs);',
+    file: 'src/client/shutdown.ts',
+    find: 'this.proxy.delayUntil(this.#hooks.untilAllClosed?.(this.closed) ?? this.closed, maxDelayMs);',
     replace: '',
     shownBy: { scenario: 'rollouts', seeds: [1, 20] },
   },
