@@ -10,7 +10,6 @@ export async function buildPage(folder: string): Promise<OutputChunk[]> {
     input: { page: join(SOURCES, 'main.tsx') },
     platform: 'browser',
     transform: { target: 'es2022' },
-    treeshake: { moduleSideEffects: (id) => !/string-width/.test(id) },
   });
   const { output } = await build.write({
     dir: folder,

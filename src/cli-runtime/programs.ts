@@ -5,6 +5,9 @@ import { fileURLToPath } from 'node:url';
 export const SUPERVISE = locate('../supervisor/supervise.ts', 'supervise.js');
 export const WATCHDOG = locate('../supervisor/watchdog/watchdog.ts', 'watchdog.js');
 
+/** The path of a module that is loaded on demand by synchronous code. */
+export const UNICODE_WIDTH = locate('output/unicode-width.ts', 'unicode-width.js');
+
 /** The directory of the dashboard's static files. When run from source, the CLI uses the files of the last build. */
 export const PAGE = locate('../../dist/cli/page', 'page');
 

@@ -1,5 +1,5 @@
-/** Matches printable ASCII. Nearly all names match, and need no escaping or width calculation. */
-export const PLAIN = /^[\x20-\x7e]*$/;
+/** Matches printable ASCII. Nearly all names match, and need no escaping. */
+const PLAIN = /^[\x20-\x7e]*$/;
 
 /** The group matches a zero-width joiner inside an emoji, which is visible by its effect. */
 const UNPRINTABLE =

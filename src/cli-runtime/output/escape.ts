@@ -1,8 +1,6 @@
 import { printable } from '../../util/printable.ts';
 
-/** This module is separate from `text.ts`, so that the program can start without loading `string-width`. */
-
-export { oneLine, PLAIN, printable } from '../../util/printable.ts';
+export { oneLine, printable } from '../../util/printable.ts';
 
 /**
  * Quotes text as one word of a command line, so that it is safe to paste. Unprintable characters need `$'...'`, which

@@ -1,5 +1,6 @@
 import type { Colour, Paint } from './paint.ts';
-import { printable, shortened, widthOf } from './text.ts';
+import { printable } from './text.ts';
+import { shortened, widthOf } from './width.ts';
 
 export interface Cell {
   readonly text: string;

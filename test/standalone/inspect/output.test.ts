@@ -2,12 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonListLines } from '../../../src/cli-runtime/output/json.ts';
 import { tableLines, type Column } from '../../../src/cli-runtime/output/table.ts';
-import {
-  durationText,
-  printable,
-  shortened,
-  widthOf,
-} from '../../../src/cli-runtime/output/text.ts';
+import { durationText, printable } from '../../../src/cli-runtime/output/text.ts';
+import { shortened, widthOf } from '../../../src/cli-runtime/output/width.ts';
 import { forAll } from '../fuzz/budget.ts';
 
 const plain = (_: string, text: string): string => text;

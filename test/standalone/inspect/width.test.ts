@@ -4,7 +4,7 @@ import { changeLine } from '../../../src/admin/commands/watch/change-line.ts';
 import { description } from '../../../src/admin/commands/describe/description.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { hangingLines } from '../../../src/cli-runtime/output/wrapped.ts';
-import { widthOf } from '../../../src/cli-runtime/output/text.ts';
+import { widthOf } from '../../../src/cli-runtime/output/width.ts';
 import type { Change, LockView, View } from '../../../src/inspect/views.ts';
 import { must } from '../support/world/helpers.ts';
 import { forAll } from '../fuzz/budget.ts';
@@ -42,6 +42,23 @@ const granted: Change = {
   metadata: null,
   reason: null,
 };
+
+describe('widthOf', () => {
+  it.each([
+    ['ASCII', 'invoices', 8],
+    ['a shortened name', 'bill…3c21', 9],
+    ['a combining accent', 'cafe\u0301', 4],
+    ['Cyrillic', 'счета', 5],
+    ['Arabic with vowel marks', 'قُفْل', 3],
+    ['Devanagari', 'ताला', 4],
+    ['Thai', 'ล็อก', 3],
+    ['Japanese', '請求書-1', 8],
+    ['decomposed Hangul', '잠금'.normalize('NFD'), 4],
+    ['a flag and a joined emoji', '🇩🇪👩\u200d🔬', 4],
+  ])('counts the columns of %s', (_, text, columns) => {
+    expect(widthOf(text)).toBe(columns);
+  });
+});
 
 describe('a line of leasehold watch', () => {
   const line = (change: Change, width?: number, namespaces = false): string =>

@@ -2,13 +2,8 @@ import type { Change, ChangeType } from '../../../inspect/views.ts';
 import { podText } from '../../../protocol/pod-lock/pod-text.ts';
 import { metadataText, podHoldText } from '../../../cli-runtime/output/holder-text.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../../cli-runtime/output/paint.ts';
-import {
-  counted,
-  durationText,
-  printable,
-  shortened,
-  widthOf,
-} from '../../../cli-runtime/output/text.ts';
+import { counted, durationText, printable } from '../../../cli-runtime/output/text.ts';
+import { shortened, widthOf } from '../../../cli-runtime/output/width.ts';
 
 const COLOURS: Partial<Record<ChangeType, Colour>> = {
   acquired: 'green',
