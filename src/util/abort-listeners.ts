@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { unlessThrown } from './errors.ts';
+import { sharedByCopies } from './shared.ts';
 import { onNextTick } from './soon.ts';
 
 /**
@@ -17,6 +18,7 @@ interface Registration {
 }
 
 const registrations = new WeakMap<AbortSignal, Registration>();
+const dispatchers = sharedByCopies('abort dispatchers', () => new WeakSet<object>());
 
 /**
  * Like `addEventListener('abort')` with `once`: the listener runs synchronously, in the async context of the abort. It
@@ -45,8 +47,7 @@ export function abortListeners(signal: AbortSignal): readonly object[] {
 
 /** Whether the signal has a listener besides those of {@link addSharedListener}, as while a request uses it. */
 export function hasDirectListener(signal: AbortSignal): boolean {
-  const dispatch = registrations.get(signal)?.dispatch;
-  return eventListeners(signal).some((one) => one !== dispatch);
+  return eventListeners(signal).some((one) => !dispatchers.has(one));
 }
 
 function eventListeners(signal: AbortSignal): readonly object[] {
@@ -70,6 +71,7 @@ function register(signal: AbortSignal): Registration {
       }
     }
   };
+  dispatchers.add(dispatch);
   signal.addEventListener('abort', dispatch);
   const registration = { listeners, dispatch };
   registrations.set(signal, registration);

@@ -1,3 +1,4 @@
+import { untilAborted } from '../../../../src/util/abort.ts';
 import assert from 'node:assert';
 import { leadOnce } from '../../../../harness/util/lead-once.ts';
 import { PARTITIONS, partitionOf } from '../../../../src/lock-server/server/messages.ts';
@@ -169,10 +170,12 @@ function ownShards(needsAll: boolean): Program {
         pod.workUnder(`shard ${String(shard.shard)}`, shard, {
           async work() {
             owned += 1;
+            const stopped = untilAborted(shard.signal);
             while (!shard.signal.aborted) {
               if (!needsAll || owned === count) pod.continued();
               await pod.sleep(shard.signal);
             }
+            await stopped;
             owned -= 1;
           },
         }),

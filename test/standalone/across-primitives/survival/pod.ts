@@ -118,9 +118,8 @@ export class Pod {
   /** Does one piece of work. That of a holder lasts until {@link finish}. */
   work(signal = this.#stopping.signal): Promise<void> {
     this.continued();
-    if (this.role === 'holder')
-      return Promise.race([untilAborted(signal), untilAborted(this.#finishing.signal)]);
-    return this.sleep(signal);
+    const done = this.role === 'holder' ? untilAborted(this.#finishing.signal) : this.sleep(signal);
+    return Promise.race([done, untilAborted(signal)]);
   }
 
   sleep(signal?: AbortSignal): Promise<void> {
