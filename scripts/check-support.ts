@@ -31,7 +31,6 @@ const USES: readonly Use[] = [
   { file: 'examples/Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
   { file: 'examples/controller/Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'examples/controller/Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
-  { file: 'package.json', pattern: /^ {4}"node": "(\d+)/m, product: 'Node' },
   // Report the minimum Node.js version only at its end of life, because users may need that version until then.
   { file: 'package.json', pattern: /^ {4}"node": ">=(\d+)/m, product: 'Node', months: 0 },
   {
