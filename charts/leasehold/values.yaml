@@ -142,7 +142,7 @@ sidecar:
   resources:
     requests:
       cpu: 10m
-      memory: 112Mi
+      memory: 128Mi
     limits:
       memory: 256Mi
 

@@ -51,7 +51,7 @@ spec:
           resources:
             requests:
               cpu: 10m
-              memory: 112Mi
+              memory: 128Mi
             limits:
               memory: 256Mi
           securityContext:

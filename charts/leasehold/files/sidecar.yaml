@@ -49,7 +49,7 @@ terminationMessagePolicy: FallbackToLogsOnError
 resources:
   requests:
     cpu: 10m
-    memory: 112Mi
+    memory: 128Mi
   limits:
     memory: 256Mi
 securityContext:

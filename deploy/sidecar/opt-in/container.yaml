@@ -50,7 +50,7 @@ spec:
           # Lets `kubectl describe pod` show why the sidecar has exited, such as a missing role.
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
-            requests: { cpu: 10m, memory: 112Mi }
+            requests: { cpu: 10m, memory: 128Mi }
             limits: { memory: 256Mi }
           # The user is that of the Pod, or else that of the image, 65532.
           securityContext:

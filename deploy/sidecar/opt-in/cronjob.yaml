@@ -61,7 +61,7 @@ spec:
               resources:
                 requests:
                   cpu: 10m
-                  memory: 112Mi
+                  memory: 128Mi
                 limits:
                   memory: 256Mi
               securityContext:

@@ -177,7 +177,7 @@ onlyIf(canMutate).describe('sidecar injection', () => {
     };
     const { initContainers } = await admitted(labelled({}, { annotations }));
     expect(initContainers?.[0]?.resources).toEqual({
-      requests: { cpu: '10m', memory: '112Mi' },
+      requests: { cpu: '10m', memory: '128Mi' },
       limits: { cpu: '1', memory: '1Gi' },
     });
   });
