@@ -77,6 +77,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'the CPU time and threads of the Python client, and of its import (needs Python)',
     () => import('./sidecar/python.ts'),
   ],
+  'sidecar-cpu': [
+    "the sidecar's CPU time for a permit, compared with a plain HTTP server (needs Linux)",
+    () => import('./sidecar/cpu.ts'),
+  ],
   guard: ['the latency that the guard adds to a write', () => import('./guard/measure.ts')],
   start: [
     'load time, memory and connections of the built package',
@@ -100,6 +104,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./large-cluster/measure.ts'),
   ],
   ls: ['`leasehold ls` of 10,000 Leases', () => import('./cli/ls.ts')],
+  commands: [
+    'the CPU time of `leasehold ls` and `describe`, compared with `kubectl get` (needs Linux)',
+    () => import('./cli/commands.ts'),
+  ],
   embedded: ['how fast the embedded API server starts', () => import('./embedded/measure.ts')],
   sizing: ['the storage that sessions and locks use in etcd', () => import('./capacity/sizing.ts')],
   fleet: [

@@ -2,12 +2,11 @@ import { build } from '../support/build.ts';
 import type { Figure } from '../support/report.ts';
 import { Testbed } from '../support/testbed.ts';
 import { measureClients } from './clients.ts';
-import { Sidecar } from './sidecar.ts';
+import { MAX_MIB, Sidecar } from './sidecar.ts';
 
 const heldLocks = 1_000;
 const releasedLocks = 10_000;
 const callers = 20;
-const maxMiB = 135;
 
 /** The overhead of the clients for Python, Go and Java, and the memory of the sidecar. */
 export async function measure(): Promise<Figure[]> {
@@ -32,7 +31,7 @@ async function memory(testbed: Testbed): Promise<Figure[]> {
   const figure = (name: string, value: number, when: string): Figure => ({
     name,
     value,
-    atMost: maxMiB,
+    atMost: MAX_MIB,
     meaning: `resident memory of the sidecar ${when}`,
   });
   return [

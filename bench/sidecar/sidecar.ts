@@ -12,6 +12,9 @@ const built = join(import.meta.dirname, '../../dist/cli/main.js');
 /** The pause before measuring memory, so that temporary allocations are freed. */
 const settledMilliseconds = 5_000;
 
+/** The limit of the sidecar's resident memory in the benchmarks. It leaves room below the chart's request of 128 MiB. */
+export const MAX_MIB = 120;
+
 /** Runs the built `leasehold sidecar` in a simulated Pod. */
 export class Sidecar implements AsyncDisposable {
   readonly url: string;

@@ -8,9 +8,20 @@ export function memoryOf(pid: number | undefined, which: 'VmRSS' | 'VmHWM' = 'Vm
 
 /** Returns the CPU time of all threads of a process in milliseconds, with a resolution of 10 ms. */
 export function processorTimeOf(pid: number | undefined): number {
-  const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const fields = statOf(pid);
   return (Number(fields[11]) + Number(fields[12])) * 10;
+}
+
+/** Returns the same for all children of this process that have exited. */
+export function processorTimeOfChildren(): number {
+  const fields = statOf(process.pid);
+  return (Number(fields[13]) + Number(fields[14])) * 10;
+}
+
+/** The fields of `/proc/PID/stat` that follow the program's name. */
+function statOf(pid: number | undefined): string[] {
+  const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8');
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 /** Returns the bytes that a process has read from its sockets, pipes and files. */
