@@ -1,6 +1,7 @@
 /** Runs clients against a {@link WeakServer}. `LEASEHOLD_SWEEP_ENTRY` selects another build than the sources. */
 import { Agent } from 'node:http';
 import { join } from 'node:path';
+import { SILENT_LOGGER } from '../../../../harness/util/silent-logger.ts';
 import { serve } from '../../../../harness/process/worker.ts';
 import type * as Library from '../../../../src/index.ts';
 import { installVirtualGlobals, sleep } from '../virtual-globals.ts';
@@ -46,7 +47,7 @@ function setUp({ seconds, ttl = '15s' }: Scenario) {
   const server = new WeakServer();
   Object.assign(Agent.prototype, { createConnection: () => server.accept() });
   const connect = (): Promise<Library.Leasehold> =>
-    library.connect({ kubeconfig, checkPermissions: false, onEvent: () => undefined, ttl });
+    library.connect({ kubeconfig, checkPermissions: false, logger: SILENT_LOGGER, ttl });
   return { time, server, connect };
 }
 

@@ -1,4 +1,5 @@
 import { Agent } from 'node:http';
+import { SILENT_LOGGER } from '../../../../harness/util/silent-logger.ts';
 import type * as Library from '../../../../src/index.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { systemClock } from '../../../../src/kube/system-clock.ts';
@@ -29,7 +30,7 @@ export async function runRecoveryCell(
   const endsAt = time.now + incident.endsAtMs;
   const score = { successes: 0, lostHolds: 0 };
   for (let index = 0; index < (cell.program === '20-terms' ? 1 : CLIENTS); index += 1) {
-    const client = await connect({ ttl: cell.ttl, onEvent: () => undefined });
+    const client = await connect({ ttl: cell.ttl, logger: SILENT_LOGGER });
     const name = `client-${String(index)}`;
     const endsInMs = endsAt - time.now;
     void PROGRAMS[cell.program]({ ...cell, client, untilAborted, name, endsInMs, score });
