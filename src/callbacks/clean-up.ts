@@ -1,13 +1,11 @@
 import { firstAbort } from '../util/abort.ts';
 import { addSharedListener, removeSharedListener } from '../util/abort-listeners.ts';
 import type { Clock } from '../util/clock.ts';
+import { soon } from '../util/soon.ts';
 import { CallbackScope } from './callback-scope.ts';
 
 /** How long one clean-up may delay a callback that has to stop, but still has its hold. After a loss, it gets no time. */
 const STEP_DOWN_MS = 250;
-
-const PENDING = Symbol('pending');
-const STILL_PENDING = Promise.resolve(PENDING);
 
 /**
  * Waits for a clean-up of leasehold itself, such as a release, which can take as long as an outage. That wait must not
@@ -30,15 +28,21 @@ export function awaitCleanUp<T>(
 }
 
 /** Waits for a clean-up, but for at most `limitMs`. The clean-up then continues. */
-export async function waitAtMost(
-  clock: Clock,
-  cleanUp: Promise<void>,
-  limitMs: number,
-): Promise<void> {
-  // A handover inside the process is already over, and a timer would add a fifth to its cost.
-  if ((await Promise.race([cleanUp, STILL_PENDING])) !== PENDING) return;
-  const limit: PromiseWithResolvers<void> = Promise.withResolvers();
-  await Promise.race([cleanUp, limit.promise]).finally(clock.schedule(limitMs, limit.resolve));
+export function waitAtMost(clock: Clock, cleanUp: Promise<void>, limitMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let isOver = false;
+    let cancelTimer: (() => void) | undefined;
+    const end = (): void => {
+      isOver = true;
+      cancelTimer?.();
+    };
+    cleanUp.then(resolve, reject);
+    cleanUp.then(end, end);
+    // A handover inside the process is already over, and a timer would add a fifth to its cost.
+    soon(() => {
+      if (!isOver) cancelTimer = clock.schedule(limitMs, resolve);
+    });
+  });
 }
 
 /** Leaves the wait for a clean-up to the outermost call. Waits only outside of callbacks. Never rejects. */
