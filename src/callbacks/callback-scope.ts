@@ -1,6 +1,7 @@
-import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import { AbortSource, MAX_RETAINED_SIGNALS, type Protection } from './abort-source.ts';
 import { checkClockOnRead } from './clock-check.ts';
+import { enclosing, runEnclosedBy } from './enclosing.ts';
 import { reasonOf } from '../util/abort.ts';
 import { LeaseholdError, textOf } from '../util/errors.ts';
 import { SignalFollower } from './signal-follower.ts';
@@ -15,8 +16,6 @@ const TOO_MANY_LISTENERS = `${String(MAX_RETAINED_SIGNALS)} finished calls insid
 
 /** A callback's own `AbortSignal.any([signal])` refers to these inputs weakly, and may check them long after the abort. */
 const inputsOfRunning = new WeakMap<CallbackScope, readonly unknown[]>();
-/** The scopes of all primitives form one tree. This is the path to the current callback, with the outermost first. */
-const enclosing = new AsyncLocalStorage<readonly CallbackScope[]>();
 const sourcesBySignal = new WeakMap<AbortSignal, readonly AbortSource[]>();
 
 /**
@@ -57,12 +56,18 @@ export class CallbackScope {
    *
    * The callback is _interrupted_ if it rejects after its own signal, or that of an enclosing callback, has aborted. So is
    * one that {@link mayHaveReturnedEarly}. Its requests were sent under all enclosing holds, so each gets the crash delay.
+   *
+   * @param holds - replaces the enclosing holds for the callback, and for the listeners of its signal
    */
-  static async runAll<T>(scopes: readonly CallbackScope[], work: () => T | Promise<T>): Promise<T> {
+  static async runAll<T>(
+    scopes: readonly CallbackScope[],
+    work: () => T | Promise<T>,
+    holds = enclosing().holds,
+  ): Promise<T> {
     const path = [...CallbackScope.enclosing(), ...scopes];
     const unregister = scopes.map(registerCallback);
     try {
-      const result = await enclosing.run(path, () => {
+      const result = await runEnclosedBy({ scopes: path, holds }, () => {
         const context = new AsyncResource('leasehold');
         for (const scope of scopes) {
           scope.#state = 'running';
@@ -104,12 +109,12 @@ export class CallbackScope {
 
   /** The scopes around the calling code whose callbacks still run. A timer inherits the context of one that has ended. */
   static enclosing(): readonly CallbackScope[] {
-    return enclosing.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+    return enclosing().scopes.filter(({ isRunning }) => isRunning);
   }
 
   /** Runs `task` as if no callback enclosed it, so that it waits for its clean-ups. */
   static outside<T>(task: () => T): T {
-    return enclosing.run([], task);
+    return runEnclosedBy({ scopes: [] }, task);
   }
 
   /**

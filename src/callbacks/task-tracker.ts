@@ -1,12 +1,13 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { Deque } from '../util/deque.ts';
+import { enclosing, runEnclosedBy } from './enclosing.ts';
 
 /** A call such as `run()`, for which `close()` waits: from its wait for the hold until its release. */
-interface TrackedCall {
+export interface TrackedCall {
   /** A description for messages, such as `lock invoices`. */
   readonly what: string;
   readonly of: TaskTracker;
-  /** The pending `close()` calls that this callback has made. */
-  readonly closes: Set<PendingClose>;
+  /** Removes the call from the running ones. Returns false if it was removed before. */
+  remove?: () => boolean;
   /** The number of locks and leader terms that this callback has acquired and has not lost. */
   holds: number;
   /**
@@ -15,7 +16,7 @@ interface TrackedCall {
    */
   isOver: boolean;
   /** The callbacks that run in this call, also nested ones. Without any, the call only waits or cleans up. */
-  readonly callbacks: Set<Callback>;
+  readonly callbacks: Deque<Callback>;
   /** Set by {@link trackWaits}. */
   waits?: Set<Wait>;
 }
@@ -32,11 +33,11 @@ export interface Wait {
 
 interface PendingClose {
   readonly of: TaskTracker;
+  /** The calls whose callbacks enclose the `close()` call. */
+  readonly callers: readonly TrackedCall[];
   readonly end: () => void;
 }
 
-/** The nested application callbacks that enclose the current async context. The innermost callback is last. */
-const currentCalls = new AsyncLocalStorage<readonly TrackedCall[]>();
 /**
  * The pending `close()` calls that were made from inside application callbacks. All clients share this set, because a
  * callback of one client may close another client.
@@ -50,7 +51,8 @@ const closing = new Set<PendingClose>();
  * client. {@link breakDeadlocks} resolves such `close()` calls early.
  */
 export class TaskTracker {
-  readonly #running = new Set<TrackedCall>();
+  /** Not a Set, because one that changes with each call is expensive for the garbage collector. */
+  readonly #running = new Deque<TrackedCall>();
   /** The number of running tasks, including those that have lost their locks. */
   #unfinished = 0;
   readonly #onFinished: (() => void)[] = [];
@@ -69,18 +71,17 @@ export class TaskTracker {
     const work: TrackedCall = {
       what,
       of: this,
-      closes: new Set(),
-      callbacks: new Set(),
+      callbacks: new Deque(),
       holds: 0,
       isOver: false,
     };
     // Remove the finished tasks from the list of enclosing tasks. Otherwise the list would grow forever when each task
     // starts the next task.
-    const outer = (currentCalls.getStore() ?? []).filter(({ isOver }) => !isOver);
-    this.#running.add(work);
+    const outer = enclosing().calls.filter(({ isOver }) => !isOver);
+    work.remove = this.#running.push(work);
     this.#unfinished += 1;
     try {
-      return await currentCalls.run([...outer, work], task);
+      return await runEnclosedBy({ calls: [...outer, work] }, task);
     } finally {
       this.leave(work);
       this.#unfinished -= 1;
@@ -106,7 +107,7 @@ export class TaskTracker {
   /** Makes `close()` stop waiting for this callback, because the callback has ended or lost all its locks. */
   leave(work: TrackedCall): void {
     work.isOver = true;
-    if (this.#running.delete(work) && closing.size > 0) breakDeadlocks();
+    if (work.remove?.() && closing.size > 0) breakDeadlocks();
     if (this.#running.size === 0) while (this.#onIdle.length > 0) this.#onIdle.pop()?.();
   }
 
@@ -116,17 +117,15 @@ export class TaskTracker {
    * all other callbacks have ended.
    */
   untilClosed(closed: Promise<void>): Promise<void> {
-    const works = currentCalls.getStore() ?? [];
-    if (works.length === 0) return closed;
+    const callers = enclosing().calls;
+    if (callers.length === 0) return closed;
     return new Promise((resolve) => {
       const end = (): void => {
         closing.delete(close);
-        for (const { closes } of works) closes.delete(close);
         resolve();
       };
-      const close: PendingClose = { of: this, end };
+      const close: PendingClose = { of: this, callers, end };
       closing.add(close);
-      for (const { closes } of works) closes.add(close);
       void closed.then(end);
       breakDeadlocks();
     });
@@ -137,7 +136,8 @@ export class TaskTracker {
    * is one of `clients`.
    */
   closesOf(clients: ReadonlySet<TaskTracker>): readonly (readonly PendingClose[])[] {
-    return [...this.#running].map(({ closes }) => [...closes].filter(({ of }) => clients.has(of)));
+    const closes = [...closing].filter(({ of }) => clients.has(of));
+    return [...this.#running].map((call) => closes.filter(({ callers }) => callers.includes(call)));
   }
 }
 
@@ -161,7 +161,7 @@ function breakDeadlocks(): void {
  * not count.
  */
 export function isInsideWork(): boolean {
-  return (currentCalls.getStore() ?? []).some(({ isOver }) => !isOver);
+  return enclosing().calls.some(({ isOver }) => !isOver);
 }
 
 /**
@@ -169,7 +169,7 @@ export function isInsideWork(): boolean {
  * callbacks, including the enclosing callbacks.
  */
 export function outsideOfWork<T>(task: () => T): T {
-  return currentCalls.run([], task);
+  return runEnclosedBy({ calls: [] }, task);
 }
 
 /**
@@ -177,7 +177,7 @@ export function outsideOfWork<T>(task: () => T): T {
  * once if that lock or term is lost. `close()` does not wait for a callback that has lost all its locks and terms.
  */
 export function registerHold(): () => void {
-  const work = currentCalls.getStore()?.at(-1);
+  const work = enclosing().calls.at(-1);
   if (!work) return () => undefined;
   work.holds += 1;
   return () => {
@@ -188,23 +188,22 @@ export function registerHold(): () => void {
 
 /** Records a running callback in the enclosing calls. Call the returned function when it has ended. */
 export function registerCallback(callback: Callback): () => void {
-  const works = currentCalls.getStore() ?? [];
-  for (const { callbacks } of works) callbacks.add(callback);
+  const removals = enclosing().calls.map(({ callbacks }) => callbacks.push(callback));
   return () => {
-    for (const { callbacks } of works) callbacks.delete(callback);
+    for (const remove of removals) remove();
   };
 }
 
 /** Returns a live set of the waits inside the current application callback, from now on. */
 export function trackWaits(): ReadonlySet<Wait> | undefined {
-  const work = currentCalls.getStore()?.at(-1);
+  const work = enclosing().calls.at(-1);
   return work && (work.waits ??= new Set());
 }
 
 /** Records a wait in the enclosing callbacks that track theirs. Call the returned function when the wait ends. */
 export function registerWait(what: string, callback?: Wait['callback']): (() => void) | undefined {
-  const works = currentCalls.getStore();
-  if (!works?.some(({ waits }) => waits)) return undefined;
+  const works = enclosing().calls;
+  if (!works.some(({ waits }) => waits)) return undefined;
   const wait = { what, callback };
   for (const { waits } of works) waits?.add(wait);
   return () => {
