@@ -1,4 +1,4 @@
-/** Takes free locks of a lock server with the built package in the directory that its environment names. */
+/** Takes locks with the built package in the directory that its environment names. */
 import { join } from 'node:path';
 import { serve } from '../../harness/process/worker.ts';
 import type * as Library from '../../src/index.ts';
@@ -8,11 +8,15 @@ const { LEASEHOLD_BENCH_SERVER: server = '', LEASEHOLD_BENCH_BUILD: directory = 
 const { connect } = (await import(join(directory, 'dist/index.js'))) as typeof Library;
 const leasehold = await connect();
 const orders = leasehold.server(server);
+/** All callers share this Lease, so that it passes from one to the next without a request. */
+const shared = `shared-${String(process.pid)}`;
 const work = (): Promise<void> => Promise.resolve();
 
 const CALLS = {
   acquire: async (name: string) => (await orders.lock(name).acquire()).release(),
   run: (name: string) => orders.lock(name).run(work),
+  'local-acquire': async () => (await leasehold.lock(shared).acquire()).release(),
+  'local-run': () => leasehold.lock(shared).run(work),
 };
 
 export type Call = keyof typeof CALLS;

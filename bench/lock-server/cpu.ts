@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Worker } from '../../harness/process/worker.ts';
 import { median } from '../../harness/util/statistics.ts';
 import { newestRelease } from '../support/newest-release.ts';
 import type { Figure } from '../support/report.ts';
@@ -9,32 +10,51 @@ import { Servers } from './servers.ts';
 const rounds = 15;
 /** These rounds are not counted, because the JIT is still compiling. */
 const warmUpRounds = 3;
-const durationMs = 700;
+const durationMs = 350;
 
-/** Compares the client's CPU time for a free lock with that of the newest release. Both use one server, in turns. */
+const CALLS = new Map<Call, string>([
+  ['acquire', 'a free lock by acquire()'],
+  ['run', 'a free lock by run()'],
+  ['local-acquire', 'a local handover by acquire()'],
+  ['local-run', 'a local handover by run()'],
+]);
+
+/**
+ * Measures the client's CPU time per lock with 100 callers: for free locks of a lock server, and for a Lease that passes
+ * between the callers. Compares it with the newest release, and `run()` with `acquire()`. All of them take turns.
+ */
 export async function cpu(testbed: Testbed): Promise<Figure[]> {
   const release = await newestRelease();
-  const builds = [join(import.meta.dirname, '../..'), release.directory];
   await using servers = await Servers.start(testbed, 'cpu', 1);
-  const workers = await Promise.all(
-    builds.map((build) => servers.worker('cpu-worker.ts', { LEASEHOLD_BENCH_BUILD: build })),
+  const start = (build: string): Promise<Worker> =>
+    servers.worker('cpu-worker.ts', { LEASEHOLD_BENCH_BUILD: build });
+  const own = await start(join(import.meta.dirname, '../..'));
+  const released = await start(release.directory);
+  const samples = [...CALLS.keys()].flatMap((call) =>
+    [own, released].map((worker) => ({ call, worker, times: [] as number[] })),
   );
-  const figures: Figure[] = [];
-  for (const call of ['acquire', 'run'] satisfies Call[]) {
-    const samples = workers.map((worker) => ({ worker, times: [] as number[] }));
-    for (let round = 0; round < rounds; round += 1) {
-      for (const { worker, times } of round % 2 === 0 ? samples : samples.toReversed())
-        times.push(await worker.call<number>('cpuTime', { call, durationMs }));
+  for (let round = 0; round < rounds; round += 1) {
+    for (const { call, worker, times } of round % 2 === 0 ? samples : samples.toReversed()) {
+      const time = await worker.call<number>('cpuTime', { call, durationMs });
+      if (round >= warmUpRounds) times.push(time);
     }
-    const [own = NaN, released = NaN] = samples.map(({ times }) =>
-      median(times.slice(warmUpRounds)),
-    );
-    figures.push({
-      name: `cpu/${call}`,
-      value: own / released,
-      atMost: 1.05,
-      meaning: `CPU time per lock with 100 callers: ${own.toFixed(1)} µs over ${released.toFixed(1)} of ${release.version}`,
-    });
   }
-  return figures;
+  const timeOf = (call: Call, worker = own): number =>
+    median(samples.find((one) => one.call === call && one.worker === worker)?.times ?? []);
+  const overRelease = ([call, what]: [Call, string]): Figure => ({
+    name: `cpu/${call}`,
+    value: timeOf(call) / timeOf(call, released),
+    atMost: 1.05,
+    meaning: `CPU time of ${what}: ${timeOf(call).toFixed(1)} µs over ${timeOf(call, released).toFixed(1)} of ${release.version}`,
+  });
+  const overAcquire = (run: Call, acquire: Call): Figure => ({
+    name: `${run}/acquire`,
+    value: timeOf(run) / timeOf(acquire),
+    meaning: `CPU time of ${CALLS.get(run) ?? run}, over that by acquire()`,
+  });
+  return [
+    ...[...CALLS].map(overRelease),
+    overAcquire('run', 'acquire'),
+    overAcquire('local-run', 'local-acquire'),
+  ];
 }

@@ -5,10 +5,16 @@ import { crowd, oneByOne } from './pairs.ts';
 const leasehold = await connect();
 const orders = leasehold.server(process.env.LEASEHOLD_BENCH_SERVER ?? '');
 
-async function pair(name: string): Promise<void> {
+async function acquire(name: string): Promise<void> {
   const held = await orders.lock(name).acquire();
   await held.release();
 }
+
+function run(name: string): Promise<void> {
+  return orders.lock(name).run(() => Promise.resolve());
+}
+
+const pair = process.env.LEASEHOLD_BENCH_CALL === 'run' ? run : acquire;
 
 serve({
   oneByOne: (pairs: number) => oneByOne(pair, pairs),

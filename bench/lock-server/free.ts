@@ -1,7 +1,8 @@
 import type { Endpoint } from '../../src/lock-server/server/network.ts';
+import { processorTimeOf } from '../support/process-usage.ts';
 import type { Figure } from '../support/report.ts';
 import type { Testbed } from '../support/testbed.ts';
-import { median, quantile } from '../../harness/util/statistics.ts';
+import { median, monotonic, quantile, sum } from '../../harness/util/statistics.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { startRedisTls } from './redis-tls.ts';
 import { Servers } from './servers.ts';
@@ -12,6 +13,7 @@ const rounds = 24;
 const warmUpRounds = 4;
 const pairs = 1_500;
 const crowdMilliseconds = 700;
+const coresMilliseconds = 3_000;
 
 interface Samples {
   readonly times: number[];
@@ -20,7 +22,7 @@ interface Samples {
 
 /**
  * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares three setups: one Redis, one
- * lock server, and two lock servers. Two lock servers are the recommended minimum.
+ * lock server, and two lock servers. Two lock servers are the recommended minimum. One server is also measured by `run()`.
  */
 export async function free(testbed: Testbed): Promise<Figure[]> {
   await using single = await Servers.start(testbed, 'free', 1);
@@ -28,12 +30,13 @@ export async function free(testbed: Testbed): Promise<Figure[]> {
   const { server: redis, authority } = await startRedisTls();
   await using _ = redis;
   const ours = await single.worker('free-worker.ts');
+  const byRun = await single.worker('free-worker.ts', { LEASEHOLD_BENCH_CALL: 'run' });
   const ofPair = await pair.worker('free-worker.ts');
   const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', {
     PEER_AUTHORITY: authority,
   });
   const [plain, plainPair] = [await plainClient(testbed, 1), await plainClient(testbed, 2)];
-  const systems = [ours, ofPair, theirs, plain, plainPair];
+  const systems = [ours, byRun, ofPair, theirs, plain, plainPair];
   const samples = new Map<Worker, Samples>(
     systems.map((worker) => [worker, { times: [], rates: [] }]),
   );
@@ -47,6 +50,7 @@ export async function free(testbed: Testbed): Promise<Figure[]> {
     }
   }
   await theirs.stop();
+  const cores = await coresInUse(ours, single);
   const of = (worker: Worker): Samples => samples.get(worker) ?? { times: [], rates: [] };
   const other = of(theirs);
   const timesOf = ({ times }: Samples): string =>
@@ -66,10 +70,27 @@ export async function free(testbed: Testbed): Promise<Figure[]> {
   ];
   return [
     ...figuresOf(of(ours), '', 'one server', 1.37),
+    cores,
+    ...figuresOf(of(byRun), '-run', 'one server, by run()'),
     ...figuresOf(of(ofPair), '-2', 'two servers', 1.52),
     ...figuresOf(of(plain), '-plain', 'baseline with only the messages, one server'),
     ...figuresOf(of(plainPair), '-plain-2', 'baseline with only the messages, two servers'),
   ];
+}
+
+/** Shows whether client and server work at the same time. If they only wait for each other, they use one core together. */
+async function coresInUse(client: Worker, servers: Servers): Promise<Figure> {
+  const pids = [client.pid, ...servers.pids];
+  const before = pids.map(processorTimeOf);
+  const start = monotonic();
+  await client.call('crowd', coresMilliseconds);
+  const elapsed = monotonic() - start;
+  const cores = pids.map((pid, index) => (processorTimeOf(pid) - (before[index] ?? 0)) / elapsed);
+  return {
+    name: 'callers100Cores',
+    value: sum(cores),
+    meaning: `cores that the client and one server use with 100 callers: ${cores.map((one) => one.toFixed(2)).join(' and ')}`,
+  };
 }
 
 /** Starts a baseline client and servers that exchange lock messages but have no locking logic. */
