@@ -46,7 +46,7 @@ export function waitAtMost(clock: Clock, cleanUp: Promise<void>, limitMs: number
 }
 
 /** Leaves the wait for a clean-up to the outermost call. Waits only outside of callbacks. Never rejects. */
-export async function deferCleanUp(
+async function deferCleanUp(
   cleanUp: Promise<unknown>,
   scopes = CallbackScope.enclosing(),
 ): Promise<void> {
