@@ -21,7 +21,7 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY tsconfig.json ./
 COPY harness/util/commit.ts harness/util/
-COPY scripts/build.ts scripts/page.ts scripts/
+COPY scripts/build.ts scripts/page.ts scripts/tsconfig.declarations.json scripts/
 COPY src src
 ARG COMMIT=
 # Without what only people and compilers read.
