@@ -1,6 +1,6 @@
 import { losesDescriptorsOnExec } from '../../../supervisor/descriptors.ts';
 
-const SEMI_SPACE_FLAG = '--max-semi-space-size=4';
+const SEMI_SPACE_FLAG = '--max-semi-space-size=2';
 
 /**
  * Keeps V8's heap small, because a sidecar runs in every Pod. By default, a busy one keeps the memory of released locks.
