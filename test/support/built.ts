@@ -5,7 +5,11 @@ import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '../..');
 /** The inputs of the build. */
-const SOURCES = ['src/**', 'scripts/{build.ts,page.ts,tsconfig.declarations.json}', 'package-lock.json'];
+const SOURCES = [
+  'src/**',
+  'scripts/{build.ts,page.ts,tsconfig.declarations.json}',
+  'package-lock.json',
+];
 
 /** The output directory of the build. */
 export const DIST = join(ROOT, 'dist');
