@@ -21,6 +21,8 @@ const INTERVALS_MS = [20_000, 30_000];
 const FAULTS_MS = 200_000;
 /** Longer than the longest work, and than the proof of a death. */
 const CALM_MS = 150_000;
+/** A long pause would otherwise collect so many calls that their first reads together look like a hot loop. */
+const MAX_PENDING_CALLS = 15;
 const TTL_SECONDS = 5;
 
 /** A job in Pods under the operator. People pause it, repeat its ticks and change its schedule. */
@@ -94,11 +96,18 @@ class JobCluster {
 
   /** What people do with the job. Their calls may fail under the faults. */
   #actions(): Record<string, FaultKind> {
+    const pending = new Map<VirtualProcess, Set<() => void>>();
     const action = (call: (victim: VirtualProcess) => Promise<void>, weight = 0.5): FaultKind => ({
       weight,
       inject: ({ victim }) => {
-        if (!this.#replicas.has(victim)) return undefined;
-        victim.host.run(() => void call(victim).catch(() => undefined));
+        const calls = pending.getOrInsert(victim, new Set());
+        if (!this.#replicas.has(victim) || calls.size >= MAX_PENDING_CALLS) return undefined;
+        const start = (): void => {
+          const end = (): void => void calls.delete(start);
+          call(victim).then(end, end);
+        };
+        calls.add(start);
+        victim.host.run(start);
         return victim.name;
       },
     });
