@@ -109,24 +109,31 @@ describe('the API server evaluates', () => {
   // Makes each policy warn with its name, once for each binding that matches.
   beforeAll(async () => {
     await upgrade(chart, '--set', 'guard.enabled=false');
-    const patch = (resource: string, { metadata }: Stored, spec: object): Promise<unknown> =>
-      site.cluster.expect('PATCH', `${ADMISSION}/${resource}/${metadata.name}`, { spec });
+    const patch = (resource: string, name: string, spec: object): Promise<unknown> =>
+      site.cluster.expect('PATCH', `${ADMISSION}/${resource}/${name}`, { spec });
     const [bindings, policies] = [
       'validatingadmissionpolicybindings',
       'validatingadmissionpolicies',
     ];
-    for (const binding of await list(bindings)) {
-      await patch(bindings, binding, { validationActions: ['Warn'] });
+    const warn = (name: string, message: string): Promise<unknown> =>
+      patch(policies, name, {
+        matchConditions: null,
+        validations: [{ expression: 'false', message }],
+      });
+    for (const { metadata } of await list(bindings)) {
+      await patch(bindings, metadata.name, { validationActions: ['Warn'] });
     }
-    for (const policy of await list(policies)) {
-      const message = policy.metadata.name.replace('leasehold-', '');
-      const validations = [{ expression: 'false', message }];
-      await patch(policies, policy, { matchConditions: null, validations });
+    for (const { metadata } of await list(policies)) {
+      await warn(metadata.name, metadata.name.replace('leasehold-', ''));
     }
-    // Policies take effect in order.
-    await eventually('the last policy', async () =>
-      (await evaluated('Pod', PLAIN)).includes('workload-labels'),
-    );
+    // The API server reloads policies one by one, in random order, so a reload can have the last change without an
+    // earlier one. The reload after it has all changes.
+    for (const message of ['first reload', 'workload-labels']) {
+      await warn('leasehold-workload-labels', message);
+      await eventually('a reload of the policies', async () =>
+        (await evaluated('Pod', PLAIN)).includes(message),
+      );
+    }
   });
 
   test.for<[string, Texts, readonly string[]]>([

@@ -288,7 +288,7 @@ test('if every expression of the policies fails, workloads without a lock are st
         : { matchConditions: [{ name: 'fails', expression: failing }] };
       await site.cluster.expect('PATCH', `${path}/${name}`, { spec });
     }
-    // Policies take effect in order, and the last one fails closed.
+    // The last one fails closed, which shows that the API server has received the changes.
     await eventually('the broken policies', async () =>
       text((await dryRun(newWorkload('Pod'))).body.message).includes(`'${last.join()}'`),
     );
