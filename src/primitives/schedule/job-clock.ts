@@ -37,6 +37,11 @@ export class JobClock {
     return this.#jump(this.#clock.wall()) !== 0;
   }
 
+  /** Whether this clock follows the API server. One of the two clocks is then wrong, and may be corrected at any time. */
+  get hasOffset(): boolean {
+    return this.#offset !== 0;
+  }
+
   /**
    * Updates the offset from the server time in a response.
    *

@@ -52,6 +52,33 @@ test.each(['last', 'skip'] as const)(
   },
 );
 
+test.each([
+  ['ahead', 8.5 * 60 * MINUTE],
+  ['behind', -8.5 * 60 * MINUTE],
+])(
+  'a sleeping job runs its next tick on time after the correction of an API server whose clock was %s',
+  async (_, skew) => {
+    const world = new World();
+    const { time, controlPlane, a, b } = world;
+    const HOUR = 60 * MINUTE;
+    await time.advance(HOUR - (controlPlane.wall() % HOUR) + 40 * MINUTE);
+    for (const server of controlPlane.servers) server.skew = skew;
+    const delays: number[] = [];
+    void a.schedules
+      .job('x', { every: '1h', atMost: '10s' })
+      .run(({ tick }) => void delays.push(controlPlane.wall() - tick.getTime()));
+    await time.advance(HOUR);
+    for (const server of controlPlane.servers) server.skew = 0;
+    if (skew > 0) await time.settled(rewind(b.casContext, 'x', controlPlane.wall()));
+    await time.advance(10 * MINUTE);
+    delays.length = 0;
+
+    await time.advance(15 * MINUTE);
+    expect(delays).toHaveLength(1);
+    expect(delays[0]).toBeLessThan(2_000);
+  },
+);
+
 test('a rewind lets no tick overlap the run in progress', async () => {
   const world = new World();
   const { time, controlPlane, a, b } = world;
