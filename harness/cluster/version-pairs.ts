@@ -12,7 +12,7 @@ const OLDER_KUBERNETES = [
   '1.35.12',
   '1.36.8',
 ];
-const NEWER_KUBERNETES = ['1.38.0-rc.0'];
+const NEWER_KUBERNETES = ['1.38.0'];
 /**
  * An older etcd version, and the Kubernetes versions to test with that etcd. Many clusters still run etcd 3.5, and some
  * API server versions use different read paths with etcd 3.5.
