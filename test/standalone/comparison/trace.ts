@@ -86,7 +86,8 @@ export class Trace {
       this.facts[`${path} has a handle with own ${key}`] = 1;
     const onAbort = (): void => this.note(`${path} aborts with ${codeOf(signal.reason)}`);
     if (signal.aborted) onAbort();
-    else signal.addEventListener('abort', onAbort, { once: true });
+    // A listener on the signal itself would turn each drain into work that gets the crash delay.
+    else AbortSignal.any([signal]).addEventListener('abort', onAbort, { once: true });
   }
 
   #method(path: string, target: object, method: Method): Method {
