@@ -7,6 +7,7 @@ import type { WorkloadKind } from '../../../../src/diagnosis/workloads/workload.
 import { ROLE_LABEL } from '../../../../src/protocol/lease.ts';
 import { LOCK_LABEL } from '../../../../src/protocol/pod-lock/request.ts';
 import { leasePath } from '../../../../harness/cluster/helpers.ts';
+import { LEASE_POLICY } from '../../../../harness/cluster/policy-denials.ts';
 import { chart, root } from '../../../../harness/helm/helm.ts';
 import { eventually } from '../../../../harness/process/program.ts';
 import { useTools } from '../fixture.ts';
@@ -124,6 +125,8 @@ describe('the API server evaluates', () => {
       await patch(bindings, metadata.name, { validationActions: ['Warn'] });
     }
     for (const { metadata } of await list(policies)) {
+      // This one would warn about the API server's own heartbeat, which fails the disposal of the cluster.
+      if (LEASE_POLICY.test(metadata.name)) continue;
       await warn(metadata.name, metadata.name.replace('leasehold-', ''));
     }
     // The API server reloads policies one by one, in random order, so a reload can have the last change without an
