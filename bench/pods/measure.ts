@@ -3,7 +3,7 @@ import { World } from '../../harness/pods/world.ts';
 import { serverDeaths } from '../lock-server/in-pods.ts';
 import { onRealNode } from '../support/real-node.ts';
 import type { Figure } from '../support/report.ts';
-import { rollingUpdate, type Update } from './rolling-update.ts';
+import { rollingUpdate, type Scenario, type Update } from './rolling-update.ts';
 import { median, sum } from '../../harness/util/statistics.ts';
 
 /** The number of repetitions of each scenario. */
@@ -12,6 +12,17 @@ interface Counts {
   /** Deaths of lock servers. Each repetition takes half a minute. */
   readonly servers: number;
 }
+
+const SCENARIOS: readonly (Scenario & { readonly name: string; readonly how: string })[] = [
+  { name: 'operated', how: 'after a drain, with the operator', isOperated: true, mode: 'lead' },
+  { name: 'alone', how: 'after a drain, without the operator', isOperated: false, mode: 'lead' },
+  {
+    name: 'aborted',
+    how: 'after an aborted request, without the operator',
+    isOperated: false,
+    mode: 'write',
+  },
+];
 
 /**
  * Measures the time without a leader in a rolling update, and the impact of a lock server's death, on a real node.
@@ -51,21 +62,19 @@ async function lockServers(rounds: number): Promise<Figure[]> {
 }
 
 async function rollingUpdates(count: number): Promise<Figure[]> {
-  const [alone, operated]: [Update[], Update[]] = [[], []];
-  for (let update = 0; update < 2 * count; update += 1) {
-    const isOperated = update % 2 === 0;
-    const world = await World.create();
-    try {
-      (isOperated ? operated : alone).push(await rollingUpdate(world, isOperated));
-    } finally {
-      await world.end();
+  if (count === 0) return [];
+  const results = SCENARIOS.map((scenario) => ({ ...scenario, updates: [] as Update[] }));
+  for (let round = 0; round < count; round += 1) {
+    for (const { updates, ...scenario } of results) {
+      const world = await World.create();
+      try {
+        updates.push(await rollingUpdate(world, scenario));
+      } finally {
+        await world.end();
+      }
     }
   }
-  if (count === 0) return [];
-  return [
-    ...figuresOf('operated', 'with the operator', operated),
-    ...figuresOf('alone', 'without the operator', alone),
-  ];
+  return results.flatMap(({ name, how, updates }) => figuresOf(name, how, updates));
 }
 
 function figuresOf(name: string, how: string, updates: readonly Update[]): Figure[] {

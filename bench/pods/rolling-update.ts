@@ -25,14 +25,17 @@ export interface Update {
   readonly write: number;
 }
 
-/**
- * Performs a rolling update of three replicas that elect a leader.
- *
- * @param isOperated - whether an operator labels the leader's Pod, so that the update replaces that Pod last
- */
-export async function rollingUpdate(world: World, isOperated: boolean): Promise<Update> {
+export interface Scenario {
+  /** Whether an operator labels the leader's Pod, so that the update replaces that Pod last. */
+  readonly isOperated: boolean;
+  /** The mode of the test application: `lead` drains, and `write` aborts a request. */
+  readonly mode: 'lead' | 'write';
+}
+
+/** Performs a rolling update of three replicas that elect a leader. */
+export async function rollingUpdate(world: World, { isOperated, mode }: Scenario): Promise<Update> {
   if (isOperated) await installOperator(world, '--set', 'operator.leaderLabel=true');
-  await world.runDeployment('app', 'lead', 3);
+  await world.runDeployment('app', mode, 3);
   await world.logs.untilLogged('connected', 3);
   await world.logs.untilLogged('leads');
   const old = await world.pods('app');

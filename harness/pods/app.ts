@@ -2,6 +2,7 @@
  * The test application. Its argument selects a mode, and it logs what it observes as JSON lines.
  *
  * - lead: campaigns in an election, and leads until it is stopped
+ * - write: like `lead`, but the leader sends one slow request after the other, so a stop aborts one
  * - hold: acquires the lock named in the environment, and holds it until it is lost
  * - turns: acquires a lock ten times, then behaves like `lead`
  * - serve: campaigns in an election whose leader is behind a Service, and keeps serving for a while after SIGTERM
@@ -17,6 +18,7 @@ const INTERVAL_MS = 10;
 /** The number of concurrent callers in a Pod, and how long each one sleeps between two locks. */
 const CALLERS = 10;
 const PAUSE_MS = 20;
+const SLOW_RESPONSE_MS = 200;
 /** Lock server events that are too frequent to log individually. Only their totals are logged. */
 const FREQUENT = new Set(['acquired', 'released', 'waiting']);
 
@@ -37,15 +39,31 @@ const leasehold = await connect({
 });
 // Listen only after connecting, because this port serves the readiness probe. A rolling update therefore keeps the old
 // Pods until the new Pods are able to lead. The response is the Pod's name.
-createServer((_, response) => response.end(hostname())).listen(8080);
+createServer(({ url }, response) => {
+  if (url === '/slow') setTimeout(() => response.end(), SLOW_RESPONSE_MS);
+  else response.end(hostname());
+}).listen(8080);
 log('connected');
 
-async function lead(election = 'leader'): Promise<void> {
+async function lead(
+  election = 'leader',
+  work: (signal: AbortSignal) => Promise<unknown> = untilAborted,
+): Promise<void> {
   // If the operator labels leaders, a rolling update replaces the leader's Pod last.
   await leasehold.election(election, { leaderLabel: true }).run(async ({ signal, fence }) => {
     log('leads', { fence });
-    await untilAborted(signal);
+    await work(signal);
     log('led', { fence });
+  });
+}
+
+function write(): Promise<void> {
+  return lead('leader', async (signal) => {
+    while (!signal.aborted) {
+      await fetch('http://localhost:8080/slow', { method: 'POST', signal }).catch(
+        (error: unknown) => log('failed', { error: String(error) }),
+      );
+    }
   });
 }
 
@@ -235,7 +253,8 @@ async function orders(): Promise<void> {
   process.exit(0);
 }
 
-const work = { lead, hold, turns, serve, load, share, orders }[process.argv[2] ?? ''];
-if (!work) throw new Error('the argument must be lead, hold, turns, serve, load, share or orders');
-await work();
+const modes = { lead, write, hold, turns, serve, load, share, orders };
+const mode = new Map(Object.entries(modes)).get(process.argv[2] ?? '');
+if (!mode) throw new Error(`the argument must be one of ${Object.keys(modes).join(', ')}`);
+await mode();
 // The HTTP server keeps the process alive from here on. If the process exited, the kubelet would restart the container.
