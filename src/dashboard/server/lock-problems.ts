@@ -1,6 +1,10 @@
 import { holderOf } from '../../diagnosis/holder/holder.ts';
 import { holderName, processName } from '../../diagnosis/holder/name.ts';
-import type { LockProblem, LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
+import {
+  isOfDeadHolder,
+  type LockProblem,
+  type LockProblemKind,
+} from '../../diagnosis/locks/lock-problem.ts';
 import { causeText } from '../../diagnosis/problem.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
 import { podHoldText } from '../../cli-runtime/output/holder-text.ts';
@@ -51,7 +55,7 @@ export function presentLockProblem(
       ? deletePod(view.namespace, waiter.pod, { waitsFor: view.name })
       : remedyAction(remedy, view, entry?.id);
   // Such a cause starts with the holder's name, which must not be capitalized.
-  const startsWithName = kind.startsWith('session-') || kind === 'holder-newer';
+  const startsWithName = isOfDeadHolder(problem) || kind === 'holder-newer';
   return {
     state,
     ...(startsWithName && { sentence: `${causeText(problem, now)}.` }),

@@ -1,5 +1,7 @@
 import { listed } from '../../cli-runtime/output/text.ts';
 import { openFailures } from '../../diagnosis/job-timing.ts';
+import type { ScheduleProblem } from '../../diagnosis/jobs.ts';
+import { isOfDeadHolder, type LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { Facts, LockFacts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -17,6 +19,11 @@ import { factsOf } from './page.ts';
 const MAX_NAMES = 2;
 
 type Resolution = Pick<Problem, 'state' | 'tone' | 'sentence'>;
+
+/** A table that must have a row for each of `Kinds`, so that a new kind of problem does not compile without one. */
+type ByKind<Kinds extends ProblemOrigin['kind'], Value> = Readonly<
+  Record<Kinds, Value> & Partial<Record<ProblemOrigin['kind'], Value>>
+>;
 
 /**
  * Describes the state after a problem that has left the list. Returns undefined without evidence of a recovery. A
@@ -70,9 +77,28 @@ function hasRecovered(problem: Problem, facts: Facts | undefined, diagnosis: Dia
   return true;
 }
 
-function isOfDeadHolder({ kind }: { readonly kind: string }): boolean {
-  return kind.startsWith('session-');
-}
+/** What shows that a problem of a lock has ended. */
+const LOCK_EVIDENCE: ByKind<LockProblemKind, 'absence' | 'release' | 'grant' | 'limit'> = {
+  'session-silent': 'absence',
+  'session-overdue': 'absence',
+  'session-restarted': 'absence',
+  'session-revoked': 'absence',
+  'session-abandoned': 'absence',
+  'session-missing': 'absence',
+  'holder-newer': 'absence',
+  'holder-unreadable': 'absence',
+  'holder-edited': 'absence',
+  'waiter-unreadable': 'absence',
+  'waiter-ended': 'absence',
+  'lock-paused': 'absence',
+  'lock-terminating': 'absence',
+  'left-behind': 'absence',
+  'held-long': 'release',
+  reserved: 'release',
+  'too-few-permits': 'grant',
+  unexplained: 'grant',
+  'lower-limit': 'limit',
+};
 
 function hasLockRecovered(
   { isPodProblem }: Problem,
@@ -88,18 +114,16 @@ function hasLockRecovered(
   const persists = problems.some(
     (one) => one.kind === origin.kind || (isOfDeadHolder(one) && one.entry?.id === origin.attempt),
   );
-  switch (origin.kind) {
-    case 'held-long':
-    case 'reserved':
+  switch (LOCK_EVIDENCE[origin.kind] ?? 'absence') {
+    case 'release':
       return !holds;
-    case 'too-few-permits':
-    case 'unexplained':
+    case 'grant':
       return holds;
-    case 'lower-limit': {
+    case 'limit': {
       const entry = [...holders, ...queue].find(({ id }) => id === origin.attempt);
       return !persists && (!entry || resized?.stated === entry.of);
     }
-    default:
+    case 'absence':
       return !persists;
   }
 }
@@ -120,14 +144,17 @@ function hasJobRecovered(problem: Problem, facts: ScheduleFacts, snapshot: Snaps
   return problem.origin?.kind !== 'late' || began >= (problem.since ?? 0);
 }
 
-const JOB_TEXTS: Readonly<Record<string, string>> = {
+const RUNS_AGAIN = 'It runs again.';
+const JOB_TEXTS: ByKind<ScheduleProblem['kind'], string> = {
+  late: RUNS_AGAIN,
+  failing: RUNS_AGAIN,
   paused: 'It was resumed.',
   ahead: 'It no longer waits for a future tick.',
   'job-unreadable': 'Its Lease can be read again.',
 };
 
 function jobResolution({ origin }: Problem, job: ScheduleView): Resolution {
-  const sentence = JOB_TEXTS[origin?.kind ?? ''] ?? 'It runs again.';
+  const sentence = (origin && JOB_TEXTS[origin.kind]) ?? RUNS_AGAIN;
   const unfinished = unfinishedText(job);
   if (unfinished === undefined) return resolved(sentence);
   return { state: 'unfinished', tone: 'warn', sentence: `${sentence} It has ${unfinished}.` };

@@ -2,9 +2,11 @@ import type { Advice } from '../../admin/output/advice.ts';
 import { holderOf, type HolderFields } from '../../diagnosis/holder/holder.ts';
 import { holderName } from '../../diagnosis/holder/name.ts';
 import type { Restart } from '../../diagnosis/holder/restart.ts';
+import type { PodLockProblemKind } from '../../diagnosis/pod-locks/kinds.ts';
 import type { ServicePods } from '../../diagnosis/server-pods.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
+import type { LeaseProblem } from '../../inspect/diagnosis.ts';
 import type { EventList } from '../../inspect/surroundings.ts';
 import { unfinishedTicksOf } from '../../inspect/shown-state.ts';
 import type { DeadlockView, EntryView, ScheduleView, View } from '../../inspect/views.ts';
@@ -98,8 +100,7 @@ export interface Problem extends Subject {
 }
 
 export interface ProblemOrigin {
-  /** The kind of the diagnosis. */
-  readonly kind: string;
+  readonly kind: LeaseProblem['kind'] | PodLockProblemKind;
   /** The holder or waiter that has the problem. */
   readonly attempt?: string | undefined;
 }

@@ -24,6 +24,11 @@ export interface LockProblem extends Problem<LockProblemKind> {
   readonly entry?: ObservedEntry;
 }
 
+/** Whether the problem is that a holder has stopped renewing its session, or no longer has one. */
+export function isOfDeadHolder({ kind }: Pick<Problem, 'kind'>): boolean {
+  return kind.startsWith('session-');
+}
+
 export function releaseCommand(lock: ObservedLock, ...flags: readonly string[]): Command {
   const { name, lease, server, namespace } = lock;
   const target = server === undefined ? [lease] : [name, '--server', server];

@@ -1,3 +1,4 @@
+import { isOfDeadHolder } from '../../../diagnosis/locks/lock-problem.ts';
 import { needsAttention } from '../../../diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../../inspect/diagnosis.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -47,7 +48,7 @@ function stuckData(
   snapshot: Snapshot,
 ): Record<string, unknown> {
   const since = facts.kind === 'election' ? facts.renewedAt : problem.since;
-  const hasSession = problem.kind.startsWith('session-') && 'entry' in problem;
+  const hasSession = isOfDeadHolder(problem) && 'entry' in problem;
   return {
     [facts.kind]: facts.name,
     ...(hasSession && { session: problem.entry.session }),
