@@ -25,6 +25,7 @@ export type { HeldAll } from './primitives/hold/held-all.ts';
 export type {
   JobRunStatus,
   JobStatus,
+  QueuedTickStatus,
   UnfinishedTick,
   Status,
   StatusEntry,
@@ -48,6 +49,7 @@ export type {
   RunOptions,
   RunResult,
   TriggerOptions,
+  WithdrawOptions,
 } from './primitives/schedule/job.ts';
 export type { Shards, ShardsOptions, ShardsRunOptions } from './primitives/shards/shards.ts';
 export type { ShardWork, OwnedShard } from './primitives/shards/shard-worker.ts';

@@ -25,7 +25,7 @@ export async function repeatTick(
   casContext: CasContext,
   name: string,
   wanted: Omit<RunRequest, 'at'> & { readonly tick: number },
-  { signal, onWait, onRequested }: RepeatOptions,
+  { signal, canWaitFor, onWait, onRequested }: RepeatOptions,
 ): Promise<RequestOutcome> {
   const awaitedRuns = new Set<string>();
   const awaitedTicks = new Set<number>();
@@ -38,6 +38,7 @@ export async function repeatTick(
     const { run, lease } = job.record;
     if (isSettled(job.record, wanted)) return { kind: 'settled', isNew };
     if (mustAwait(run)) {
+      if (canWaitFor && !(await canWaitFor(run))) return { kind: 'behind', run };
       awaitedRuns.add(run.id);
       if (run.request === undefined) awaitedTicks.add(run.tick);
       onWait?.(run);

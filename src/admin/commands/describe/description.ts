@@ -21,6 +21,7 @@ import {
   lastFields,
   momentText,
   planFields,
+  queuedLines,
   runFields,
   unfinishedLines,
 } from '../../output/schedule-lines.ts';
@@ -114,6 +115,8 @@ function* scheduleLines(view: ScheduleView): Generator<string> {
   if (earlier.length > 0) yield* ['', 'Earlier runs', ...earlier];
   const unfinished = unfinishedLines(view);
   if (unfinished.length > 0) yield* ['', 'Unfinished ticks', ...unfinished];
+  const queued = queuedLines(view);
+  if (queued.length > 0) yield* ['', 'Queued ticks', ...queued];
 }
 
 function* serverLines(view: LockServerView): Generator<string> {
