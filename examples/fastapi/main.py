@@ -53,6 +53,5 @@ app = FastAPI(lifespan=lifespan)
 
 
 @app.get("/leader")
-async def leader() -> list[str | None]:
-    status = await client.election("outbox").status_async()
-    return [holder.process for holder in status.holders]
+async def leader() -> leasehold.Leader | None:
+    return await client.election("outbox").leader_async()

@@ -23,7 +23,7 @@ from ._event import Event
 from ._held import Held, Run
 from ._job import Job, RunResult
 from ._lock import Lock, ReadWriteLock
-from ._status import JobStatus, Metadata, Participant, Status, UnfinishedTick
+from ._status import JobStatus, Leader, Metadata, Participant, Status, UnfinishedTick
 from ._time import Duration
 
 __all__ = [
@@ -36,6 +36,7 @@ __all__ = [
     "InvalidArgument",
     "Job",
     "JobStatus",
+    "Leader",
     "LeaderReturned",
     "LeaseholdError",
     "Lock",

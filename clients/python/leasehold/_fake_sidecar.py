@@ -112,7 +112,8 @@ class FakeSidecar:
             if hold_id is None:
                 return _status(record)
             if method == "DELETE":
-                return self._release(record, hold_id, failed=query.get("outcome") == "failed")
+                failed = outcome not in ("", "done") or query.get("outcome") == "failed"
+                return self._release(record, hold_id, failed=failed)
             claim = self._claims[hold_id]
             if method == "PUT":
                 claim.renewed_until = _time.now() + claim.options.hold

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, overload
+lazy import asyncio
 
 from ._decorator import is_async, is_async_generator, is_generator, reject_deferred
 from ._errors import LockTimeout
@@ -46,13 +47,23 @@ class Job:
             return RunResult(run.tick, reject_deferred(work(run)))
 
     async def try_run_async[T](self, work: Callable[[Run], Awaitable[T]]) -> RunResult[T] | None:
-        """Like `try_run`. If the run is lost, `work` is cancelled."""
+        """Like `try_run`. If the run is lost, `work` is cancelled.
+
+        Work that catches a cancellation of the task and returns may be half done. So its run is
+        recorded as failed, and `CancelledError` is raised again. Work that has finished all the
+        same can end with `await run.release_async()`.
+        """
         try:
             run = await acquire_async(self._resource.new_claim(), 0, Run)
         except LockTimeout:
             return None
         async with Owner(run):
-            return RunResult(run.tick, reject_deferred(await work(run)))
+            earlier = _received_cancellations()
+            value = reject_deferred(await work(run))
+            # After a loss or the work's own release, the outcome is already decided.
+            if _received_cancellations() > earlier and not run.should_stop:
+                raise asyncio.CancelledError
+            return RunResult(run.tick, value)
 
     def status(self) -> JobStatus:
         return parse_job_status(self._resource.status())
@@ -85,3 +96,13 @@ class Job:
 
     def __repr__(self) -> str:
         return f"<Job {self.name!r}>"
+
+
+def _received_cancellations() -> int:
+    """Counts the cancellations that the current task has received, without those of ended timeouts.
+
+    A signal handler can cancel a task that runs blocking code. The task receives that only at its
+    next await, and asyncio has no public way to tell.
+    """
+    task = asyncio.current_task()
+    return task.cancelling() - getattr(task, "_must_cancel", False) if task else 0

@@ -12,26 +12,38 @@ KEEPALIVE_DELAY = 0.05
 
 
 def call_later(process: Process, callback: Callable[[], None]) -> None:
-    """Runs `callback` after one to two `KEEPALIVE_DELAY`. A batch of callbacks shares a thread."""
+    """Runs `callback` after one to two `KEEPALIVE_DELAY`. All callbacks share a thread."""
     process.pending_keepalives.append(callback)
+    if not process.keepalives_scheduled:
+        start_or_warn(lambda: _run_pending(process))
+
+
+def _run_pending(process: Process) -> None:
+    """Stays while callbacks arrive, because each caller starts a thread until a new one runs."""
     if process.keepalives_scheduled:
         return
-
-    def run_pending() -> None:
-        # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
-        process.keepalives_scheduled = True
+    # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
+    process.keepalives_scheduled = True
+    try:
         _delay()
+        while process.pending_keepalives:
+            _run_batch(process)
+    finally:
         process.keepalives_scheduled = False
-        batch = []
-        with suppress(IndexError):
-            while True:
-                batch.append(process.pending_keepalives.popleft())
-        # The latest callback has only just been added.
-        _delay()
-        for pending in batch:
-            pending()
+    # A caller may have seen the flag just before it was cleared.
+    if process.pending_keepalives:
+        _run_batch(process)
 
-    start_or_warn(run_pending)
+
+def _run_batch(process: Process) -> None:
+    batch = []
+    with suppress(IndexError):
+        while True:
+            batch.append(process.pending_keepalives.popleft())
+    # The latest callback has only just been added.
+    _delay()
+    for callback in batch:
+        callback()
 
 
 def _delay() -> None:

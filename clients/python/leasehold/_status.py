@@ -1,5 +1,6 @@
 """Who holds something, and who waits for it."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -43,6 +44,19 @@ class Status:
 
 
 @dataclass(frozen=True)
+class Leader:
+    """The leader of an election."""
+
+    name: str
+    """The name of its Pod or host. For a candidate of another library, this is its identity."""
+    identity: str
+    """What the Lease stores. Unlike the name, it changes when the leader's sidecar restarts."""
+    since: datetime | None
+    value: str | None
+    """What a leader in Node has published, such as its address."""
+
+
+@dataclass(frozen=True)
 class UnfinishedTick:
     """A tick of a job that was missed, or whose latest run is incomplete."""
 
@@ -68,6 +82,20 @@ def parse_job_status(body: Json) -> JobStatus:
             for entry in body.get("unfinishedTicks", ())
         ),
         forgotten_ticks=body.get("forgottenTicks", 0),
+    )
+
+
+def parse_leader(body: Json) -> Leader | None:
+    # The Lease still names a leader that has stopped renewing it. Its state is then "overdue".
+    if body["state"] != "led":
+        return None
+    holder = _parse_participant(body["holders"][0])
+    identity, value = holder.process or "", holder.metadata.get("value")
+    return Leader(
+        name=re.sub(r"(?<=.)_[0-9a-f]{8}$", "", identity),
+        identity=identity,
+        since=holder.since,
+        value=None if value is None else str(value),
     )
 
 

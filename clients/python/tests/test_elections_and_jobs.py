@@ -1,5 +1,5 @@
 import asyncio
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from itertools import permutations
 
 import pytest
@@ -205,3 +205,13 @@ def test_a_name_has_only_one_kind(client, name, first, second):
     if first != "lock":
         with pytest.raises(leasehold.Conflict):
             use(second, pytest.fail)
+
+
+def test_the_leader_has_the_name_of_its_pod_and_is_gone_when_its_term_is_overdue(fake, monkeypatch):
+    since = datetime(2027, 1, 1, tzinfo=UTC)
+    holder = {"process": "web-0_0123abcd", "since": since.isoformat(), "metadata": {"value": "v"}}
+    status = {"state": "led", "holders": [holder]}
+    monkeypatch.setattr(fake._sidecar, "request", lambda *_: status)
+    assert fake.election("x").leader() == leasehold.Leader("web-0", "web-0_0123abcd", since, "v")
+    status["state"] = "overdue"
+    assert fake.election("x").leader() is None

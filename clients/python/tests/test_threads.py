@@ -1,14 +1,19 @@
-"""The threads that send the requests of asyncio, and what a blocking program imports."""
+"""The threads that send the requests of asyncio and start renewals, and the imports."""
 
 import asyncio
 import inspect
+import subprocess
+import sys
 import threading
+from collections import deque
+from functools import partial
+from pathlib import Path
 
 import pytest
 from support import TIMEOUT, eventually, python
 
 import leasehold
-from leasehold import _threads
+from leasehold import _keepalive_threads, _threads
 from leasehold._process import Process
 from leasehold._threads import IdleThread, in_thread, to_completion
 
@@ -87,6 +92,75 @@ released.wait()
 """
     with python(code, "") as program:
         assert program.wait(TIMEOUT) == 0
+
+
+@pytest.fixture
+def starts(monkeypatch):
+    """The threads for keepalives that were started, but have not run yet."""
+    threads = []
+    monkeypatch.setattr(_keepalive_threads, "start_thread", threads.append)
+    monkeypatch.setattr(_keepalive_threads, "_delay", lambda: None)
+    return threads
+
+
+def test_holds_that_keep_arriving_share_one_thread(starts, monkeypatch):
+    process, delays, waited = Process(), [], []
+
+    def add_hold():
+        added = len(delays)
+        _keepalive_threads.call_later(process, lambda: waited.append(len(delays) - added))
+
+    def delay():
+        delays.append(None)
+        if len(delays) < 20:
+            add_hold()
+
+    monkeypatch.setattr(_keepalive_threads, "_delay", delay)
+    add_hold()
+    starts[0]()
+    assert len(starts) == 1
+    # A hold that arrives during a delay waits for the rest of it, and for a whole one.
+    assert waited == [2] + [1] * 19
+
+
+def test_a_hold_that_arrives_as_the_thread_ends_is_renewed(starts):
+    process, renewed = Process(), []
+
+    class Racing(deque):
+        def __bool__(self):
+            had_items = len(self) > 0
+            if not had_items and renewed == ["first"]:
+                _keepalive_threads.call_later(process, partial(renewed.append, "late"))
+            return had_items
+
+    process.pending_keepalives = Racing()
+    _keepalive_threads.call_later(process, partial(renewed.append, "first"))
+    starts.pop()()
+    assert (renewed, starts) == (["first", "late"], [])
+    _keepalive_threads.call_later(process, partial(renewed.append, "next"))
+    starts.pop()()
+    assert renewed[-1] == "next"
+
+
+@pytest.mark.parametrize("mode", ["normal", "all"])
+@pytest.mark.parametrize("stays_lazy", [False, True])
+def test_the_package_works_under_any_filter_for_lazy_imports(mode, stays_lazy):
+    code = f"""
+import sys
+sys.set_lazy_imports_filter(lambda importer, name, fromlist: {stays_lazy})
+sys.set_lazy_imports({mode!r})
+import leasehold.testing
+with leasehold.testing.FakeClient().election("x") as term:
+    print(term.valid)
+"""
+    result = subprocess.run(
+        [sys.executable, "-c", code],
+        cwd=Path(leasehold.__file__).parents[1],
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT,
+    )
+    assert result.stdout == "True\n", result.stderr
 
 
 def test_a_blocking_program_does_not_import_asyncio(url, name):
