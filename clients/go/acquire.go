@@ -209,6 +209,9 @@ func (c claim) releaseQuery(err error) string {
 // failureOf names the type of an error. Everybody who can read Leases sees the
 // failure of a job, and the text of an error can quote secrets.
 func failureOf(err error) string {
+	if err == context.Canceled {
+		return "context.Canceled"
+	}
 	if err == ErrLost || err == errPanicked {
 		return err.Error()
 	}

@@ -97,6 +97,7 @@ func TestFailedRunStoresTheTypeOfItsErrorButNotItsText(t *testing.T) {
 	_, cause := strconv.Atoi("secret")
 	for want, failure := range map[string]error{
 		"*errors.errorString": errors.New("secret"),
+		"context.Canceled":    context.Canceled,
 		"*strconv.NumError":   fmt.Errorf("key secret: %w", cause),
 	} {
 		job := client.Job("a", leasehold.Every(time.Hour), time.Minute)

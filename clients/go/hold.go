@@ -53,6 +53,8 @@ type Hold struct {
 	releasing sync.Once
 	// observed is whether the application has ever done something that would show it a loss.
 	observed atomic.Bool
+	// contextRead is whether the application has ever done something that would show it a cancellation.
+	contextRead atomic.Bool
 	// abandoned is whether a leader's function has returned, and may have left its work running.
 	abandoned atomic.Bool
 	// hasInnerLoss is whether a hold that was acquired in this term has been lost.
@@ -84,8 +86,13 @@ func (h *Hold) start(ctx context.Context, deadline time.Time) {
 // of the acquisition, and is also cancelled when the hold ends. After a loss, its
 // [context.Cause] is [ErrLost].
 func (h *Hold) Context() context.Context {
-	h.observed.Store(true)
+	h.noteContextRead()
 	return h.work
+}
+
+func (h *Hold) noteContextRead() {
+	h.observed.Store(true)
+	h.contextRead.Store(true)
 }
 
 // Fence returns the fencing token.

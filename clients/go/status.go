@@ -3,6 +3,7 @@ package leasehold
 import (
 	"context"
 	"net/http"
+	"regexp"
 	"time"
 )
 
@@ -41,6 +42,26 @@ type StatusEntry struct {
 	Mode     string         `json:"mode"`
 	Fence    Fence          `json:"fence"`
 	Metadata map[string]any `json:"metadata"`
+}
+
+// Leader is the leader of an election.
+type Leader struct {
+	// Name is that of its Pod or host. For a candidate of another library, it is the identity.
+	Name string
+	// Identity is what the Lease stores. Unlike the name, it changes when the leader's sidecar restarts.
+	Identity string
+	// Since is zero if it is unknown.
+	Since time.Time
+	// Value is what a leader in Node has published, such as its address.
+	Value string
+}
+
+var identityWithSuffix = regexp.MustCompile(`^(.+)_[0-9a-f]{8}$`)
+
+func leaderOf(holder StatusEntry) Leader {
+	value, _ := holder.Metadata["value"].(string)
+	name := identityWithSuffix.ReplaceAllString(holder.Process, "$1")
+	return Leader{Name: name, Identity: holder.Process, Since: holder.Since, Value: value}
 }
 
 func (c *Client) status(ctx context.Context, path string) (status Status, err error) {

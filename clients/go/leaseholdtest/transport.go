@@ -2,6 +2,7 @@ package leaseholdtest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -73,7 +74,7 @@ func (f *Fake) serve(request *http.Request) any {
 		return query.err
 	}
 	if len(segments) == 3 {
-		return f.serveClaim(ctx, request.Method, f.claims[segments[2]], query)
+		return f.serveClaim(request, f.claims[segments[2]], query)
 	}
 	isRequest := kind == "release-requests"
 	if isRequest {
@@ -129,11 +130,12 @@ func (f *Fake) acquire(ctx context.Context, r *resource, query *parser) any {
 	return holdOf(c, id, arrivedAt)
 }
 
-func (f *Fake) serveClaim(ctx context.Context, method string, c *claim, query *parser) any {
-	arrivedAt := time.Now()
+func (f *Fake) serveClaim(request *http.Request, c *claim, query *parser) any {
+	ctx, method, arrivedAt := request.Context(), request.Method, time.Now()
 	if method == http.MethodDelete {
 		if c != nil && c.err == nil {
-			c.resource.failed = query.Get("outcome") == "failed"
+			outcome := cmp.Or(request.Header.Get("Leasehold-Outcome"), "done")
+			c.resource.failed = outcome != "done" || query.Get("outcome") == "failed"
 			f.end(c, errExpired, 0)
 		}
 		return struct{}{}
@@ -192,7 +194,7 @@ func holdOf(c *claim, id string, arrivedAt time.Time) any {
 }
 
 // The state of a resource without and with holders.
-var states = map[string][2]string{locks: {"free", "held"}, elections: {"vacant", "led"}, jobs: {"idle", "running"}}
+var states = map[string][2]string{locks: {"free", "held"}, elections: {"free", "led"}, jobs: {"idle", "running"}}
 
 func statusOf(r *resource) leasehold.Status {
 	status := leasehold.Status{
