@@ -59,8 +59,8 @@ class Outbox implements SmartLifecycle {
             });
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-        } catch (RuntimeException e) {
-            // An exception would cancel all later batches.
+        } catch (RuntimeException | Error e) {
+            // Either would cancel all later batches.
             LOG.warn("the batch has failed", e);
         }
     }

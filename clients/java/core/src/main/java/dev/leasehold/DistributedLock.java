@@ -81,7 +81,7 @@ public final class DistributedLock {
 
     /** Returns who holds the lock and how many wait. */
     public Status status() throws InterruptedException {
-        return acquirer.sidecar.status(resource);
+        return acquirer.sidecar.status(resource, Status::parse);
     }
 
     /**

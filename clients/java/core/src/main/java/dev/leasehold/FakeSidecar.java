@@ -187,7 +187,8 @@ final class FakeSidecar implements Transport {
 
     private Response release(Request request, FakeResource target) {
         FakeClaim claim = claims.remove(request.id());
-        if (claim != null) target.end(claim, "EXPIRED", "was released", request.parameters().containsKey("outcome"));
+        boolean failed = request.outcome() != Outcome.DONE || request.parameters().containsKey("outcome");
+        if (claim != null) target.end(claim, "EXPIRED", "was released", failed);
         return new Response(200, Map.of());
     }
 
@@ -199,7 +200,13 @@ final class FakeSidecar implements Transport {
                         "metadata", Json.parseObject(holder.parameters.getOrDefault("metadata", "{}"))))
                 .toList();
         BigDecimal waiting = BigDecimal.valueOf(target.queue.size());
-        return new Response(200, Map.of("held", !holders.isEmpty(), "holders", holders, "waiting", waiting));
+        boolean held = !holders.isEmpty();
+        String state = switch (target.resource.kind()) {
+            case LOCK -> held ? "held" : "free";
+            case ELECTION -> held ? "led" : "free";
+            case JOB -> held ? "running" : "idle";
+        };
+        return new Response(200, Map.of("held", held, "state", state, "holders", holders, "waiting", waiting));
     }
 
     private FakeResource resource(Resource resource) {

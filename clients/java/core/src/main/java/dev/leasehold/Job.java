@@ -24,7 +24,7 @@ public final class Job {
      * Runs the latest tick on this thread, however late, unless it has already run. The action is
      * interrupted if the run is lost or exceeds {@code atMost}. If the action throws, the class of
      * the exception is stored in the Lease. The run is done when the action returns, so the
-     * action must wait for the futures that it starts.
+     * action must wait for the futures that it starts, and throw if it gives up after an interrupt.
      *
      * @return false if the tick has run or is running, an earlier run has not ended, or the job is paused
      * @throws LockLostException if the run was lost, unless the action throws an exception of its own
@@ -46,7 +46,7 @@ public final class Job {
 
     /** Returns whether the job is running, and its unfinished ticks. */
     public JobStatus status() throws InterruptedException {
-        return acquirer.sidecar.jobStatus(resource);
+        return acquirer.sidecar.status(resource, JobStatus::parse);
     }
 
     /** Sets the shortest time between the starts of two runs. It must be shorter than the time between ticks. */

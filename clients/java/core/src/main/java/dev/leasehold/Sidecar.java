@@ -145,12 +145,8 @@ final class Sidecar {
         if (interrupted) Thread.currentThread().interrupt();
     }
 
-    Status status(Resource resource) throws InterruptedException {
-        return sendTwice(new Request(Operation.STATUS, resource, null, Map.of(), REQUEST_TIMEOUT), Status::parse);
-    }
-
-    JobStatus jobStatus(Resource resource) throws InterruptedException {
-        return sendTwice(new Request(Operation.STATUS, resource, null, Map.of(), REQUEST_TIMEOUT), JobStatus::parse);
+    <T> T status(Resource resource, Function<Map<String, Object>, T> parser) throws InterruptedException {
+        return sendTwice(new Request(Operation.STATUS, resource, null, Map.of(), REQUEST_TIMEOUT), parser);
     }
 
     int requestRelease(Resource resource, String reason) throws InterruptedException {

@@ -5,6 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -32,6 +37,46 @@ class ElectionTest {
             throw interrupt;
         });
         assertFalse(election.status().held());
+    }
+
+    @Test
+    void closingTheCandidacyDoesNotInterruptWorkThatAnEarlierStopHasInterrupted() throws Exception {
+        List<Runnable> stops = List.of(() -> fixture.sidecar.requestRelease("e", ""), () -> fixture.sidecar.lose("e"));
+        for (Runnable stop : stops) {
+            CompletableFuture<Candidacy> own = new CompletableFuture<>();
+            CompletableFuture<Boolean> interruptedAgain = new CompletableFuture<>();
+            own.complete(election.start(term -> {
+                stop.run();
+                assertThrows(InterruptedException.class, Fixture::awaitInterrupt);
+                own.join().close();
+                interruptedAgain.complete(Thread.interrupted());
+            }));
+            assertFalse(interruptedAgain.get());
+            own.get().close();
+        }
+    }
+
+    @Test
+    void aLossInterruptsTheCleanUpAfterAnInterruptForAResignation() {
+        assertThrows(LockLostException.class, () -> election.lead(term -> {
+            fixture.sidecar.requestRelease("e", "maintenance");
+            assertThrows(InterruptedException.class, Fixture::awaitInterrupt);
+            fixture.sidecar.lose("e");
+            Fixture.awaitInterrupt();
+        }));
+    }
+
+    @Test
+    void theLeaderHasTheNameOfItsPodAndIsGoneWhenItsTermIsOverdue() throws Exception {
+        Instant since = Instant.parse("2027-01-01T00:00:00Z");
+        Map<String, Object> holder =
+                Map.of("process", "web-0_0123abcd", "since", since.toString(), "metadata", Map.of("value", "10.0.0.7"));
+        Leader leader = new Leader("web-0", "web-0_0123abcd", Optional.of(since), Optional.of("10.0.0.7"));
+        for (String state : List.of("led", "overdue")) {
+            fixture.intercept.put(Transport.Operation.STATUS, request -> new Transport.Response(
+                    200, Map.of("held", true, "state", state, "holders", List.of(holder), "waiting", BigDecimal.ZERO)));
+            assertEquals(state.equals("led") ? Optional.of(leader) : Optional.empty(), election.leader());
+        }
     }
 
     @Test

@@ -42,6 +42,14 @@ class JobTest {
     }
 
     @Test
+    void theFakeRepeatsARunThatIsReportedAsInterrupted() throws Exception {
+        Job retried = job.withRetries(1);
+        assertTrue(retried.tryRun(run -> run.close(Outcome.INTERRUPTED, null)));
+        assertTrue(retried.tryRun(runs::add));
+        assertFalse(retried.tryRun(runs::add));
+    }
+
+    @Test
     void aCancelledRunIsNotRecordedAsDone() {
         fixture.intercept.put(Operation.ACQUIRE, request -> { throw new InterruptedException(); });
         assertThrows(InterruptedException.class, () -> job.tryRun(runs::add));
