@@ -277,6 +277,15 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
     await scenario.expectDelay(CRASH_DELAY_MS, () => program.child.kill('SIGTERM'), inner);
   },
 
+  async "the crash delay follows a lock in a leader's subtask that a resignation has cancelled"(
+    scenario,
+  ) {
+    const outcomes = await scenario.recordOutcomes(scenario.inner);
+    await scenario.start('subtask');
+    await requestResignation(scenario.name);
+    expect(await eventually('the release', () => outcomes()[0])).toBe('interrupted');
+  },
+
   'blocking work that returns at a shutdown passes its hold on at once': (scenario) =>
     scenario.expectOutcomeAtShutdown('drain', 'done'),
 
@@ -288,6 +297,16 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
 
   'a job that returns at a shutdown is done': (scenario) =>
     scenario.expectOutcomeAtShutdown('drain', 'done'),
+
+  async 'a job that returns after a shutdown has cancelled it is incomplete'(scenario) {
+    await scenario.expectOutcomeAtShutdown('drain', 'interrupted');
+    const job = cluster.node.job(scenario.name, { every: '1s', atMost: '1h' });
+    const run = await eventually('the outcome', async () => (await job.status()).lastRuns[0]);
+    expect(run.outcome).toBeOneOf(['failed', 'stopped']);
+  },
+
+  'a job that releases its run after a shutdown has cancelled it is done': (scenario) =>
+    scenario.expectOutcomeAtShutdown('release', 'done'),
 
   async "a leader's shutdown does not tell its inner holds to stop"(scenario) {
     const { program } = await scenario.start('inner');
@@ -302,6 +321,11 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
 
   async 'a lost lock does not end a candidacy, also among other errors'(scenario) {
     const { program } = await scenario.start('lose-inner');
+    await program.printed(/^started[^]*^started/m);
+  },
+
+  async 'a leader that releases its term after a lost lock campaigns again'(scenario) {
+    const { program } = await scenario.start('release-after-loss');
     await program.printed(/^started[^]*^started/m);
   },
 

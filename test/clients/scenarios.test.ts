@@ -4,6 +4,7 @@
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
+import { processNameOf } from '../../src/client/identity.ts';
 import { onlyIf } from '../support/conditions.ts';
 import { LARGE_VERSION } from '../../harness/cluster/large-version.ts';
 import { startFake, startReal, type Backend } from './backend.ts';
@@ -270,6 +271,29 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await second.finish({ fail: true })).toMatchObject({ outcome: 'work' });
   });
 
+  it('a caller sees who leads, and does not become a candidate by that', async () => {
+    const name = unique('who');
+    const nobody = { led: 'false' };
+    expect(await driver.ok('leader', { name })).toMatchObject(nobody);
+    const { finish } = await enter('lead', { name });
+    const leader = await driver.ok('leader', { name });
+    expect(leader).toMatchObject({ led: 'true', name: expect.stringMatching(/./) as string });
+    await finish();
+    expect(await driver.ok('leader', { name })).toMatchObject(nobody);
+  });
+
+  onlyIf(kind === 'client').test(
+    'a caller sees the name and value of a leader in Node',
+    async () => {
+      const election = cluster.node.election(unique('published'));
+      const [{ name, identity }, value] = [election, 'http://10.0.0.7:8080/ü'];
+      await using _term = await election.acquire({ value });
+      const leader = { led: 'true', name: processNameOf(identity), identity, value };
+      expect(leader.name).not.toBe(identity);
+      expect(await driver.ok('leader', { name })).toMatchObject(leader);
+    },
+  );
+
   it('a leader is notified when it loses the leadership', async () => {
     const name = unique('deposed');
     const { h, finish } = await enter('lead', { name });
@@ -326,6 +350,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
       own.driver.call('try', { h: 'b', name }),
       own.driver.call('job', { h: 'c', name: unique('job'), ...SINGLE_TICK_JOB }),
       own.driver.call('status', { name }),
+      own.driver.call('leader', { name }),
     ];
     for (const response of await Promise.all(calls)) {
       expect(response).toMatchObject({ outcome: 'unavailable' });

@@ -127,6 +127,9 @@ func execute(command string, r request) (fields, error) {
 			result["ticket"] = status.Holders[0].Metadata["ticket"]
 		}
 		return result, err
+	case "leader":
+		leader, ok, err := client.Election(name).Leader(h.ctx)
+		return fields{"led": ok, "name": leader.Name, "identity": leader.Identity, "value": leader.Value}, err
 	case "bench":
 		return bench(r)
 	case "fake-lose":

@@ -44,6 +44,11 @@ func rule(client *leasehold.Client, kind, name, work string) {
 			if terms++; terms == 1 {
 				return errors.Join(fmt.Errorf("a step: %w", lose(ctx, inner)), errors.New("the rollback has failed"))
 			}
+		case "release-after-loss":
+			if terms++; terms == 1 {
+				_ = lose(ctx, inner)
+				return hold.Release()
+			}
 		case "return":
 			return nil
 		case "fail":
@@ -57,7 +62,7 @@ func rule(client *leasehold.Client, kind, name, work string) {
 		<-ctx.Done()
 		fmt.Println("told")
 		switch work {
-		case "drain", "inner":
+		case "drain", "inner", "subtask":
 			return nil
 		case "release":
 			return hold.Release()
@@ -82,6 +87,14 @@ func rule(client *leasehold.Client, kind, name, work string) {
 			err = election.RunOnce(ctx, body)
 		case "inner":
 			err = election.Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error { return inner.Run(ctx, body) })
+		case "subtask":
+			err = election.Run(ctx, func(ctx context.Context, _ *leasehold.Hold) error {
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
+				result := make(chan error)
+				go func() { result <- inner.Run(ctx, body) }()
+				return <-result
+			})
 		default:
 			err = election.Run(ctx, body)
 		}

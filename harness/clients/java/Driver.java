@@ -147,6 +147,12 @@ public final class Driver {
             case "status" -> {
                 return format(lock(arguments).status());
             }
+            case "leader" -> {
+                return client.election(name).leader()
+                        .map(leader -> "led=true name=" + encode(leader.name()) + " identity="
+                                + encode(leader.identity()) + " value=" + encode(leader.value().orElse("")))
+                        .orElse("led=false");
+            }
             case "bench" -> {
                 return "nanos=" + Bench.run(client, arguments.get("via"), name, Integer.parseInt(arguments.get("n")));
             }

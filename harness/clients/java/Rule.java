@@ -5,8 +5,10 @@ import dev.leasehold.Hold;
 import dev.leasehold.LeaseholdClient;
 import dev.leasehold.LockLostException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 
 /** The program for the table of rules: see test/clients/README.md. */
 final class Rule {
@@ -38,8 +40,11 @@ final class Rule {
                     client.election(name).lead(this::body);
                     return;
                 }
-                Action<Hold, InterruptedException> leader =
-                        work.equals("inner") ? term -> inner.run(FOREVER, this::body) : this::body;
+                Action<Hold, InterruptedException> leader = switch (work) {
+                    case "inner" -> term -> inner.run(FOREVER, this::body);
+                    case "subtask" -> term -> runSubtask();
+                    default -> this::body;
+                };
                 // A thread that starts first can print "started" before the hook exists.
                 CompletableFuture<Candidacy> candidacy = new CompletableFuture<>();
                 Runtime.getRuntime().addShutdownHook(new Thread(() -> candidacy.join().close()));
@@ -74,6 +79,14 @@ final class Rule {
                 catchInterrupt();
                 hold.close();
             }
+            case "release-after-loss" -> {
+                if (hasLostInner) Thread.sleep(FOREVER);
+                try {
+                    loseInner();
+                } catch (IllegalStateException e) {
+                    hold.close();
+                }
+            }
             case "inner" -> {
                 catchInterrupt();
                 if (!hold.shouldStop()) System.out.println("inner goes on");
@@ -98,6 +111,15 @@ final class Rule {
                     if (work.equals("linger")) new Scanner(System.in).nextLine();
                 }
             }
+        }
+    }
+
+    private void runSubtask() throws InterruptedException {
+        try (var pool = Executors.newVirtualThreadPerTaskExecutor()) {
+            pool.<Void>invokeAll(List.of(() -> {
+                inner.run(FOREVER, this::body);
+                return null;
+            }));
         }
     }
 

@@ -195,6 +195,20 @@ class Driver:
             result["ticket"] = status.holders[0].metadata["ticket"]
         return result
 
+    def leader(self, args: Args) -> leasehold.Leader | None:
+        return self.client.election(args["name"]).leader()
+
+    def do_leader(self, args: Args) -> Result:
+        leader = self.leader(args)
+        if leader is None:
+            return {"led": False}
+        return {
+            "led": True,
+            "name": leader.name,
+            "identity": leader.identity,
+            "value": leader.value or "",
+        }
+
     def do_fake_lose(self, args: Args) -> None:
         self.client.lose(args["name"])
 
@@ -313,6 +327,9 @@ class AsyncDriver(Driver):
 
     def status(self, args: Args) -> leasehold.Status:
         return self.run(self.lock(args).status_async())
+
+    def leader(self, args: Args) -> leasehold.Leader | None:
+        return self.run(self.client.election(args["name"]).leader_async())
 
 
 def finish(command: Args) -> None:

@@ -27,7 +27,8 @@ class Program:
         self.lock = client.lock(name, wait=wait, at_most=at_most)
         if kind == "permit":
             self.lock = client.semaphore(name, 1)
-        self.inner = client.lock(f"{name}-inner", at_most=1 if work == "lose-inner" else None)
+        loses_inner = work in ("lose-inner", "release-after-loss")
+        self.inner = client.lock(f"{name}-inner", at_most=1 if loses_inner else None)
         self.terms = 0
         self.election = client.election(name)
         self.job = client.job(name, every=1, at_most=at_most or FOREVER)
@@ -44,6 +45,11 @@ class Program:
         self.terms += 1
         if self.work == "lose-inner" and self.terms == 1:
             self.lose_inner()
+        if self.work == "release-after-loss" and self.terms == 1:
+            with suppress(ExceptionGroup):
+                self.lose_inner()
+            held.release()
+            return False
         return self.work not in ("return", "quit")
 
     def lose_inner(self) -> None:
@@ -88,6 +94,9 @@ class Program:
             async with self.inner as held:
                 await self.body_async(term)
                 say("inner stops" if held.should_stop else "inner goes on")
+        elif self.work == "subtask":
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self.inner(self.body_async)(term))
         else:
             await self.body_async(term)
         for _ in range(5 if self.work == "save" else 0):
@@ -153,7 +162,7 @@ class Program:
         elif self.kind == "term":
             await self.election.run_async(self.lead_async)
         elif self.kind == "run":
-            await self.job.try_run_async(self.body_async)
+            await self.job.try_run_async(self.lead_async)
         elif self.kind == "lock":
             async with self.lock as held:
                 await self.body_async(held)

@@ -249,13 +249,25 @@ const RULES = {
     ['term'],
     CANCELLABLE,
   ),
+  "the crash delay follows a lock in a leader's subtask that a resignation has cancelled": {
+    ...ofClients(['term'], CANCELLABLE),
+    isSlow: true,
+  },
   'blocking work that returns at a shutdown passes its hold on at once': ofClients(
     ['lock', 'term'],
     ['python'],
   ),
   'a leader that drains and releases its term passes it on at once': ofClients(['term']),
   'a cancelled request passes its lock on at once': ofClients(['lock'], ['python asyncio', 'go']),
-  'a job that returns at a shutdown is done': ofClients(['run']),
+  'a job that returns at a shutdown is done': ofClients(['run'], ['python', 'java']),
+  'a job that returns after a shutdown has cancelled it is incomplete': ofClients(
+    ['run'],
+    ['python asyncio', 'go'],
+  ),
+  'a job that releases its run after a shutdown has cancelled it is done': ofClients(
+    ['run'],
+    ['python asyncio', 'go'],
+  ),
   // In Go, the caller chooses the context of an inner lock.
   "a leader's shutdown does not tell its inner holds to stop": ofClients(
     ['term'],
@@ -267,6 +279,7 @@ const RULES = {
     isSlow: true,
   },
   'a lost lock does not end a candidacy, also among other errors': ofClients(['term']),
+  'a leader that releases its term after a lost lock campaigns again': ofClients(['term']),
   "an error of a leader's clean-up ends its candidacy": {
     ...ofClients(['term'], ['python', 'python asyncio']),
     isSlow: true,
