@@ -20,6 +20,9 @@ const options = {
 };
 const schedule = { every: '1s', atMost: options.atMost ?? '1h' } as const;
 
+/** The rules are about work that a shutdown stops, and not about short work that finishes. */
+const STOP_AT_ONCE = { finishWithin: 0 };
+
 const { connect, untilAborted } = await load<typeof Library>();
 
 /** Imports a module from beside the CLI that the tests run, because the build starts much faster than the sources. */
@@ -34,7 +37,7 @@ function lockOf(backend: Pick<Library.Leasehold, 'lock' | 'semaphore'>) {
 }
 
 async function library(): Promise<Protect> {
-  const client = await connect({ releaseOnSignals: true });
+  const client = await connect({ releaseOnSignals: true, ...STOP_AT_ONCE });
   if (entryPoint === 'redlock') {
     const adapter = await load<typeof Redlock>('redlock');
     const redlock = new adapter.Redlock(client, { retryCount: work === 'time-out' ? 10 : -1 });
@@ -75,7 +78,7 @@ async function nest(): Promise<Protect> {
   const method = Object.getOwnPropertyDescriptor(Worker.prototype, 'work');
   const decorated = Reflect.decorate([decorator], Worker.prototype, 'work', method);
   Object.defineProperty(Worker.prototype, 'work', decorated);
-  Module({ imports: [adapter.LeaseholdModule.forRoot()], providers: [Worker] })(Worker);
+  Module({ imports: [adapter.LeaseholdModule.forRoot(STOP_AT_ONCE)], providers: [Worker] })(Worker);
   const app = await NestFactory.createApplicationContext(Worker);
   app.enableShutdownHooks();
   return () => (kind === 'lock' ? app.get(Worker).work() : sleep(FOREVER_MS));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Redlock } from '../../../src/adapters/redlock/index.ts';
-import type { Leasehold } from '../../../src/index.ts';
-import { start } from './callback-world.ts';
+import type { Held, Leasehold } from '../../../src/index.ts';
+import { outcomeOf, start } from './callback-world.ts';
 
 type Work = (hold: { readonly signal: AbortSignal }) => Promise<unknown>;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
@@ -71,4 +71,21 @@ it("the signal of redlock's using() has aborted after blocking steps", async () 
   const using: Run = (client, work) =>
     new Redlock(client).using(['x'], 5_000, (signal) => work({ signal }));
   expect((await blockedFor(using, 60_000)).aborted).toBe(true);
+});
+
+it.each([
+  ['EXPIRED', { atMost: '2s' }],
+  ['LOST', {}],
+])('a final release() after blocking steps does not hide %s', async (code, options) => {
+  const { cluster, process, lock } = start();
+  const started = Promise.withResolvers<Held>();
+  const unblocked = Promise.withResolvers<undefined>();
+  const running = lock.run((held) => (started.resolve(held), unblocked.promise), options);
+  const held = await cluster.settled(started.promise);
+  process.pause();
+  await cluster.advance(code === 'LOST' ? '1m' : '3s');
+  void held.release();
+  unblocked.resolve(undefined);
+  process.resume();
+  expect(await cluster.settled(outcomeOf(running))).toBe(code);
 });

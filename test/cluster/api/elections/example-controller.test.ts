@@ -3,10 +3,13 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Greeting } from '../../../../examples/controller/greetings.ts';
 import { FaultProxy } from '../../../../harness/cluster/fault-proxy.ts';
+import { leasePath } from '../../../../harness/cluster/helpers.ts';
 import { renderKubeconfig } from '../../../../harness/cluster/kubeconfig.ts';
 import { type Cluster, startCluster } from '../../../../harness/cluster/server.ts';
 import { manifestsOf } from '../../../../harness/docs/manifests.ts';
 import { Program } from '../../../../harness/process/program.ts';
+import { delayAfterTerm } from '../../../../src/protocol/last-term.ts';
+import type { Lease } from '../../../../src/protocol/lease.ts';
 
 const GREETINGS = '/apis/example.com/v1/namespaces/default/greetings';
 
@@ -36,6 +39,8 @@ test('a former leader of the example controller stays idle when its informer rec
   expect((await second.end()).output).toMatch(/stopped\n$/);
   await createAndAwaitStatus(cluster, 'after');
   const { output } = await first.end();
+  const released = await cluster.expect<Lease>('GET', leasePath('default', 'greetings'));
+  expect([released.spec?.holderIdentity, delayAfterTerm(released)]).toEqual(['', 0]);
   // No reconcile lies between the two terms, and none of the first term comes later.
   const [firstTerm = '', secondTerm = ''] = output.split('stopped\nleading\n');
   const [fence = ''] = /"fence":"\d+"/.exec(firstTerm) ?? [];
