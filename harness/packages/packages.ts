@@ -19,7 +19,8 @@ export type PackageSet =
   | 'open-telemetry'
   | 'pm2'
   | 'prisma'
-  | 'redlock-users';
+  | 'redlock-users'
+  | 'rollouts';
 
 /** Makes the directory an npm project that depends on the locked versions of a set. */
 export function copyManifests(set: PackageSet, directory: string): void {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { eventually } from '../process/program.ts';
 import type { World } from './world.ts';
 
@@ -14,7 +15,7 @@ interface Deployment {
 /** Replaces all Pods of a Deployment, and waits until the rollout is complete. */
 export async function rollOut(world: World, deployment: string, size = 3): Promise<void> {
   const path = `${world.path('/apis/apps/v1', 'deployments')}/${deployment}`;
-  const annotations = { version: '2' };
+  const annotations = { version: randomUUID() };
   await world.client.expect('PATCH', path, { spec: { template: { metadata: { annotations } } } });
   await eventually('the end of the rollout', async () => {
     const { metadata, status } = await world.client.expect<Deployment>('GET', path);

@@ -108,14 +108,19 @@ export class World {
   }
 
   /** Runs a Deployment of the test application. */
-  async runDeployment(name: string, work: string, replicas: number): Promise<void> {
+  async runDeployment(
+    name: string,
+    work: string,
+    replicas: number,
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
     const labels = { app: name };
     await this.create('/apis/apps/v1', 'deployments', {
       metadata: { name },
       spec: {
         replicas,
         selector: { matchLabels: labels },
-        template: { metadata: { labels }, spec: this.podOf(work) },
+        template: { metadata: { labels }, spec: this.podOf(work, environment) },
       },
     });
   }

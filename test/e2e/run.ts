@@ -110,7 +110,7 @@ async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
   if (!hasLocalNode)
     vitestArgs.push(
       '--exclude',
-      '**/{alive,controller.long,examples-image.long}.test.ts',
+      '**/{alive,controller.long,examples-image.long,rollout-writes.long}.test.ts',
       '--exclude',
       '**/{argo-cd,node-failures,release}/*',
     );

@@ -1,10 +1,14 @@
+import { once } from 'node:events';
 import { cp, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { Program } from '../../../harness/process/program.ts';
 import { LONG_TERM, LONG_TTL } from '../../../harness/util/durations.ts';
 import { MIN_VERSIONS, type Runtime } from '../../../src/client/runtime.ts';
+import { delayAfterTerm } from '../../../src/protocol/last-term.ts';
 import { buildIfChanged, DIST } from '../../support/built.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { useFixture } from '../../support/fixture.ts';
@@ -167,6 +171,22 @@ describe.each(SUPPORTED)('%s %s', (runtime, version) => {
       expect(await heldLeases()).toBe(0);
     },
   );
+
+  test('a leader whose fetch is cut delays its successor', async () => {
+    await using receiver = createServer().listen(0, '127.0.0.1');
+    await once(receiver, 'listening');
+    const received = once(receiver, 'request');
+    const { port } = receiver.address() as AddressInfo;
+    const path = await writeApp(`
+      await leasehold.election('controller', ${JSON.stringify(LONG_TERM)}).run(async ({ signal }) => {
+        fetch('http://127.0.0.1:${port}', { method: 'POST', signal }).catch(() => console.log('cut'));
+        await untilAborted(signal);
+      });`);
+    const app = await start(command(path));
+    await received;
+    expect(await app.end()).toMatchObject({ signal: 'SIGTERM', output: 'cut\n' });
+    expect(delayAfterTerm(await fixture().mustLease('controller'))).toBeGreaterThan(0);
+  });
 
   test.each(['node', runtime])(
     'leasehold run on %s frees what a killed application held',
