@@ -5,7 +5,7 @@ import { chart, runHelm } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { median, monotonic } from '../../harness/util/statistics.ts';
 import { collectionPath } from '../../src/kube/lease/lease-list.ts';
-import { ELECTION } from '../../src/operator/run-operator.ts';
+import { ELECTION } from '../../src/operator/own-election.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { build } from '../support/build.ts';
 import { PodQueue } from '../pod-locks/pod-queue.ts';
@@ -19,8 +19,10 @@ const home = 'leasehold';
 const handovers = 30;
 const warmUp = 5;
 const creations = 200;
-/** Long enough for the first reconcile of all locks, and then for several of the operator's periodic scans. */
-const idleMilliseconds = 6_000;
+/** Long enough for the first reconcile of all locks. */
+const settleMilliseconds = 6_000;
+/** The interval at which the operator lists the elections. Its scans of Pod locks are more frequent. */
+const idleMilliseconds = 30_000;
 
 interface Testbed {
   readonly cluster: Cluster;
@@ -94,6 +96,8 @@ interface Result {
   readonly takeoverMs: number;
   readonly idlePercent: number;
   readonly scrapeMs: number;
+  readonly electionsMs: number;
+  readonly electionSeries: number;
   readonly memory: number;
 }
 
@@ -102,14 +106,14 @@ async function operate({ cluster, kubeconfig, queue }: Testbed): Promise<Result>
   await using leader = await Replica.start(kubeconfig, home);
   await using standby = await Replica.start(kubeconfig, home);
   for (let turn = 0; turn < warmUp; turn += 1) await queue.handOver();
-  await sleep(idleMilliseconds);
+  await sleep(settleMilliseconds);
   const idleMs = await cpuTime(leader, () => sleep(idleMilliseconds));
   const times: number[] = [];
   const busyMs = await cpuTime(leader, async () => {
     while (times.length < handovers) times.push(await queue.handOver());
   });
   const scrapedAt = monotonic();
-  await leader.metrics();
+  const metrics = await leader.metrics();
   const scrapeMs = monotonic() - scrapedAt;
   const memory = memoryOf(leader.pid, 'VmHWM');
 
@@ -128,8 +132,19 @@ async function operate({ cluster, kubeconfig, queue }: Testbed): Promise<Result>
     takeoverMs: servedAt - Date.parse(spec?.acquireTime ?? ''),
     idlePercent: (100 * idleMs) / idleMilliseconds,
     scrapeMs,
+    electionsMs: meanElectionsMs(metrics),
+    electionSeries: metrics.match(/^leasehold_election_/gm)?.length ?? 0,
     memory: Math.max(memory, memoryOf(standby.pid, 'VmHWM')),
   };
+}
+
+/** Includes the first list of the elections, which competes with the first reconcile of all locks. */
+function meanElectionsMs(metrics: string): number {
+  const read = (suffix: string): number => {
+    const name = `controller_runtime_reconcile_time_seconds_${suffix}{controller="elections"} `;
+    return parseFloat(metrics.slice(metrics.indexOf(name) + name.length));
+  };
+  return (1_000 * read('sum')) / read('count');
 }
 
 async function cpuTime({ pid }: Replica, during: () => Promise<void>): Promise<number> {
@@ -156,6 +171,8 @@ function figuresOf(pods: number, result: Result, emptyHandoverMs: number): Figur
     figure('takeoverMs', "from a new leader's election to its first handover", 2_000),
     figure('idlePercent', 'of a core, while nothing changes'),
     figure('scrapeMs', 'one request for /metrics'),
+    figure('electionsMs', 'to list and diagnose all elections, which the operator does every 30 s'),
+    figure('electionSeries', 'series of elections in /metrics', 4_000),
     figure('memory', "peak resident MiB; the limit is the chart's", 256),
   ];
 }

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Cluster } from '../../harness/cluster/server.ts';
+import { createdSpec, released } from '../../src/protocol/election-lease.ts';
+import { withLeaderPod } from '../../src/protocol/leader-pod.ts';
 import { LEASE_API_VERSION, microTime, type Lease } from '../../src/protocol/lease.ts';
 import { createdLease } from '../../src/protocol/pod-lock/enqueue.ts';
 import { newPodSession } from '../../src/protocol/pod-lock/entry.ts';
@@ -9,6 +11,9 @@ import { applicationPod, runningStatus } from './application-pod.ts';
 
 const podsPerNamespace = 100;
 const podsPerLock = 10;
+const podsPerElection = 20;
+/** Nobody renews the elections, so their terms must outlast the benchmark. */
+const termSeconds = 86_400;
 const podsPerNode = 30;
 
 interface StoredPod {
@@ -18,7 +23,7 @@ interface StoredPod {
 
 /**
  * Fills a cluster with running Pods, 100 in each namespace. Every tenth Pod holds a lock of its own, and one in each
- * namespace has restarted.
+ * namespace has restarted. Each namespace has five elections, of which one has had no leader for an hour.
  *
  * The API server creates only two templates. Their copies are written directly into etcd, which takes seconds instead
  * of a quarter of an hour.
@@ -81,9 +86,10 @@ export class Population {
       },
       spec: { ...template.spec, nodeName: `node-${String(Math.floor(number / podsPerNode))}` },
     };
+    const elections = number % podsPerElection === 0 ? [electionOf(pod.metadata, number)] : [];
     return [
       [`/registry/pods/${namespace}/${name}`, JSON.stringify(pod)],
-      ...leasesOf(pod).map((lease): [string, string] => [
+      ...[...leasesOf(pod), ...elections].map((lease): [string, string] => [
         `/registry/leases/${namespace}/${lease.metadata.name}`,
         JSON.stringify({ apiVersion: LEASE_API_VERSION, kind: 'Lease', ...lease }),
       ]),
@@ -107,4 +113,15 @@ function leasesOf(stored: object): Lease[] {
     now,
   );
   return [withUid(session, reference.uid), withUid(lock, randomUUID())];
+}
+
+/** An election that the Pod leads. The first Pod of a namespace has given its term up, because it was unhealthy. */
+function electionOf(pod: Record<'namespace' | 'name' | 'uid', string>, number: number): Lease {
+  const anHourAgo = microTime(Date.now() - 3_600_000);
+  const led = {
+    metadata: { namespace: pod.namespace, name: `election-${String(number)}`, uid: randomUUID() },
+    spec: createdSpec(`${pod.name}_0a1b2c3d`, termSeconds, anHourAgo),
+  };
+  if (number % podsPerNamespace === 0) return released(led, anHourAgo, 'unhealthy');
+  return withLeaderPod(led, { uid: pod.uid, container: 'main' });
 }

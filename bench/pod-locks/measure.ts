@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { startCluster } from '../../harness/cluster/server.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { median, quantile } from '../../harness/util/statistics.ts';
-import { ELECTION } from '../../src/operator/run-operator.ts';
+import { ELECTION } from '../../src/operator/own-election.ts';
 import { parseRecord } from '../../src/protocol/record.ts';
 import { build } from '../support/build.ts';
 import { nodeOptions } from '../operator/spawn.ts';

@@ -110,11 +110,6 @@ export function candidateIdentity(name: string): string {
   return `${name}_${builtins.crypto.randomBytes(4).toString('hex')}`;
 }
 
-/** Removes the suffix that {@link candidateIdentity} adds. Returns other identities unchanged. */
-export function processNameOf(identity: string): string {
-  return identity.replace(/(?<=.)_[0-9a-f]{8}$/s, '');
-}
-
 /** Reads `/proc/self/mountinfo`. Returns an empty string if the system has no such file. */
 export function readMounts(): string {
   // Read synchronously, because importing `node:fs/promises` only for this would use 1 MiB of memory.

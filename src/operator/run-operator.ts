@@ -9,19 +9,8 @@ import { CountingTransport } from './metrics/counting-transport.ts';
 import { Metrics } from './metrics/metrics.ts';
 import { serveProbes } from '../cli-runtime/metrics/probe-server.ts';
 import { Manager, type ManagerOptions } from './manager.ts';
+import { ELECTION, ELECTION_TIMES } from './own-election.ts';
 import { checkOperatorPermissions } from './permissions.ts';
-
-export const ELECTION = 'leasehold-operator';
-/**
- * The timing of the operator's own election. It tolerates the same latency as the default, but another replica leads
- * 12 s after the leader's node is lost: before sessions expire. The small margin is safe, because every write of the
- * operator is conditional.
- */
-export const ELECTION_TIMES = {
-  leaseDuration: '12s',
-  renewDeadline: '10s',
-  retryPeriod: '2s',
-} as const;
 
 interface OperatorOptions extends Omit<ManagerOptions, 'requests' | 'clock' | 'random' | 'report'> {
   /** The port of `/metrics`, `/healthz` and `/readyz`. */

@@ -14,6 +14,7 @@ export const CONTROLLERS = [
   'pod-finalizers',
   'garbage-collection',
   'lock-events',
+  'elections',
 ] as const;
 
 export type ControllerName = (typeof CONTROLLERS)[number];

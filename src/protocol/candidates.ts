@@ -17,6 +17,14 @@ export function candidatesOf(lease: string): string {
   return `candidates of ${lease}`;
 }
 
+/**
+ * Removes the random suffix from a candidate's identity, which by default leaves the name of its Pod. Returns other
+ * identities unchanged.
+ */
+export function processNameOf(identity: string): string {
+  return identity.replace(/(?<=.)_[0-9a-f]{8}$/s, '');
+}
+
 export function candidateFields({ identity, priority }: Candidate): string {
   return `candidate=${encodeURIComponent(identity.toWellFormed())} priority=${String(priority)}`;
 }

@@ -1,3 +1,4 @@
+import { applicationOf, type Application } from './application.ts';
 import { hasEnded, isObservedExit } from './container-state.ts';
 import { CONTAINER_ANNOTATION } from './lease.ts';
 import { list, objectAt, parseTime, text, type Json } from '../util/lenient-json.ts';
@@ -70,6 +71,8 @@ export interface ObservedPod {
    * Who set the Pod's deletion cost annotation: the operator (`ours`) or another client. Undefined if it is not set.
    */
   readonly deletionCost: 'ours' | 'of-others' | undefined;
+  /** Undefined for a Pod that is terminating, has finished, or is meant to finish. */
+  readonly application?: Application | undefined;
   readonly containers: readonly ObservedContainer[];
 }
 
@@ -137,6 +140,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
     hostname,
     longHostname: longHostnameOf(hostname, namespace, spec),
     holdingContainer: text(objectAt(metadata, 'annotations')[CONTAINER_ANNOTATION]) || undefined,
+    application: applicationOf(metadata, spec, status),
     deletionCost: deletionCostOf(metadata),
     leads:
       label === ''

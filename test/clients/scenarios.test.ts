@@ -4,7 +4,7 @@
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
-import { processNameOf } from '../../src/client/identity.ts';
+import { processNameOf } from '../../src/protocol/candidates.ts';
 import { onlyIf } from '../support/conditions.ts';
 import { LARGE_VERSION } from '../../harness/cluster/large-version.ts';
 import { startFake, startReal, type Backend } from './backend.ts';

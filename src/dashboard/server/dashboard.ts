@@ -168,6 +168,7 @@ export class Dashboard implements Handlers {
       this.#feed.history.of(subject),
       query,
       this.#feed.restarts,
+      this.#feed.electionPods,
     );
     if (subject.kind === 'served') {
       const { view, served, advice = [] } = await this.#servers.page(subject);

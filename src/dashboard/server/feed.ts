@@ -1,3 +1,4 @@
+import type { ElectionPods } from '../../inspect/election-pods.ts';
 import type { Restarts } from '../../inspect/restarts.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { needsLogin } from '../../kube/status-error.ts';
@@ -13,6 +14,7 @@ import {
   type ServicePods,
   type SubjectId,
 } from '../shared/messages.ts';
+import { ElectionPodCache } from './election-pod-cache.ts';
 import { ViewModel } from './view-model.ts';
 import { readPodContext, EMPTY_POD_CONTEXT } from './pod-context.ts';
 import { History } from './timeline.ts';
@@ -31,6 +33,7 @@ export class Feed {
   readonly history = new History();
   readonly #cluster: Cluster;
   readonly #view: LiveView;
+  readonly #electionPods: ElectionPodCache;
   readonly #model = new ViewModel();
   readonly #listeners = new Set<Listener>();
   readonly #touched = new Set<string>();
@@ -49,6 +52,7 @@ export class Feed {
   constructor(cluster: Cluster, namespace: string | undefined) {
     const { transport: requests, clock } = cluster;
     this.#cluster = cluster;
+    this.#electionPods = new ElectionPodCache(requests);
     const listener: LiveViewListener = {
       changed: (change) => this.history.add(change),
       listed: () => {
@@ -99,6 +103,7 @@ export class Feed {
 
   /** Sends the listener the full state, and then each change. Returns a function that unsubscribes. */
   subscribe(listener: Listener): () => void {
+    this.#electionPods.invalidate();
     const isFresh = this.#cluster.clock.now() - this.#updatedAt < FRESH_MS;
     if (this.#listeners.size === 0 && !isFresh) this.#update();
     const { rows, problems } = this.#model;
@@ -151,6 +156,7 @@ export class Feed {
     for (const [key, at] of this.#viewedAt) {
       if (began - at > POD_CONTEXT_INTERVAL_MS) this.#viewedAt.delete(key);
     }
+    void this.#electionPods.refresh(snapshot);
     void readPodContext(this.#cluster.transport, snapshot, new Set(this.#viewedAt.keys())).then(
       (podContext) => (this.#podContext = podContext),
     );
@@ -168,7 +174,8 @@ export class Feed {
   /** Recomputes the "Needs attention" list. This is slower than computing the rows, so it has its own rate limit. */
   #checkProblems(snapshot: Snapshot, at: number): Message['problems'] {
     if (at < this.#checkNotBefore) return undefined;
-    const problems = this.#model.updateProblems(snapshot, this.#podContext);
+    const podContext = { ...this.#podContext, electionPods: this.electionPods };
+    const problems = this.#model.updateProblems(snapshot, podContext);
     const ended = this.#cluster.clock.now();
     this.#checkNotBefore = ended + Math.max(MIN_UPDATE_INTERVAL_MS, (ended - at) / MAX_DUTY_CYCLE);
     return problems;
@@ -203,5 +210,9 @@ export class Feed {
 
   get restarts(): Restarts {
     return this.#podContext.restarts;
+  }
+
+  get electionPods(): ElectionPods {
+    return this.#electionPods.pods;
   }
 }

@@ -1,3 +1,4 @@
+import type { ElectionPods } from '../../inspect/election-pods.ts';
 import type { Restarts } from '../../inspect/restarts.ts';
 import { unlessThrown } from '../../util/errors.ts';
 import { handledThrough } from '../../protocol/schedule-ahead.ts';
@@ -36,8 +37,9 @@ export function pageOf(
   history: readonly Change[],
   query = FIRST_QUEUE_PAGE,
   restarts?: Restarts,
+  electionPods?: ElectionPods,
 ): Page {
-  const diagnosis = new Diagnosis(snapshot, restarts);
+  const diagnosis = new Diagnosis(snapshot, restarts, electionPods);
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
   const deadlock = facts?.kind === 'lock' ? diagnosis.deadlockOf(facts)?.cycle : undefined;

@@ -1,4 +1,5 @@
 import { podsIn, type Deployment, type Pod } from '../../diagnosis/server-pods.ts';
+import type { ElectionPods } from '../../inspect/election-pods.ts';
 import { readRestarts, type Restarts } from '../../inspect/restarts.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import type { Lease } from '../../protocol/lease.ts';
@@ -30,6 +31,8 @@ const MAX_PODS_PER_SERVICE = 100;
 /** Information that complements the Leases, mostly from Pods. */
 export interface PodContext {
   readonly restarts: Restarts;
+  /** These come from an `ElectionPodCache`, because they are too expensive to read each time. */
+  readonly electionPods?: ElectionPods;
   /** For each lock, the holder annotations that cannot be parsed. */
   readonly damage: ReadonlyMap<string, readonly UnreadableEntry[]>;
   /** The Pod status of each lock server. */

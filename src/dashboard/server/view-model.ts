@@ -72,7 +72,7 @@ export class ViewModel {
     for (const [id, { since }] of this.#unlisted) {
       if (at - since > SHOW_RESOLVED_MS) this.#unlisted.delete(id);
     }
-    const diagnosis = new Diagnosis(snapshot, podContext.restarts);
+    const diagnosis = new Diagnosis(snapshot, podContext.restarts, podContext.electionPods);
     const resolved = [...this.#unlisted.values()].flatMap(({ problem, since }) =>
       current.has(problem.id) ? [] : afterRecovery(problem, since, diagnosis),
     );

@@ -1,7 +1,8 @@
 import { mayHoldBeside } from '../../protocol/mode.ts';
 import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import type { LockingPod, Workload } from '../../protocol/pod-lock/locking-pod.ts';
+import type { Workload } from '../../protocol/application.ts';
+import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Command, Remedy, RemedyStep } from '../problem.ts';
 import { DEPLOYMENT_REMEDY } from '../workloads/rollout.ts';

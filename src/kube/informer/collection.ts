@@ -13,6 +13,11 @@ export interface Collection {
   readonly selector?: string | undefined;
 }
 
+/** Only lists take a field selector. */
+interface ListedCollection extends Collection {
+  readonly fieldSelector?: string | undefined;
+}
+
 /** The fields that every listed Kubernetes object has. */
 export interface Listable {
   readonly metadata: { readonly resourceVersion?: string };
@@ -37,7 +42,7 @@ export const GONE = 410;
  */
 export async function collect<Item>(
   requests: Requests,
-  collection: Collection,
+  collection: ListedCollection,
   keep: (item: Listable) => Item | undefined,
   signal?: AbortSignal,
 ): Promise<Outcome<ListResult<Item>>> {
@@ -50,7 +55,7 @@ export async function collect<Item>(
 
 async function collectOnce<Item>(
   requests: Requests,
-  { path, selector }: Collection,
+  { path, selector, fieldSelector }: ListedCollection,
   keep: (item: Listable) => Item | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Outcome<ListResult<Item>>> {
@@ -66,6 +71,7 @@ async function collectOnce<Item>(
       query: {
         limit: String(size.limit),
         ...(selector === undefined ? {} : { labelSelector: selector }),
+        ...(fieldSelector === undefined ? {} : { fieldSelector }),
         ...(from === undefined ? {} : { continue: from }),
       },
       deadline: PAGE_DEADLINE_MS,

@@ -11,6 +11,7 @@ export interface ListScope {
   readonly namespace: string | undefined;
   /** A label selector; all Leases if undefined. */
   readonly selector?: string | undefined;
+  readonly fieldSelector?: string | undefined;
 }
 
 /** The result of a list: a consistent snapshot of the Leases, or of values derived from them. */
@@ -33,11 +34,11 @@ export async function listAllLeases(requests: Requests, namespace: string): Prom
 
 export async function collectLeases<Item>(
   requests: Requests,
-  { namespace, selector }: ListScope,
+  { namespace, selector, fieldSelector }: ListScope,
   keep: (lease: Lease) => Item | undefined,
   signal?: AbortSignal,
 ): Promise<Outcome<LeaseList<Item>>> {
-  const collection = { path: collectionPath(namespace), selector };
+  const collection = { path: collectionPath(namespace), selector, fieldSelector };
   const outcome = await collect(requests, collection, (item) => keep(asLease(item)), signal);
   if (outcome.kind !== 'done') return outcome;
   const { items, ...body } = outcome.body;

@@ -1,4 +1,5 @@
 import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
+import { workloadOf, type Workload } from '../application.ts';
 import { parseVersion } from '../lease.ts';
 import { controllerOf, type OwnerRef } from './job.ts';
 import { podLifecycle, type PodLifecycle } from './pod-end.ts';
@@ -62,14 +63,6 @@ export interface LockingPod extends PodLifecycle, PodHealth {
   readonly ownerJob?: OwnerRef;
   /** Set if the Pod has `max-wait`, but no Job that could time out. It is never ungated. */
   readonly isOrphaned?: true;
-}
-
-/** The owner of a Pod that replaces it in a rolling update. */
-export interface Workload {
-  readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet';
-  readonly name: string;
-  /** The hash of the Pod's template. */
-  readonly revision: string;
 }
 
 /** Returns undefined if the object is not a Pod. */
@@ -182,16 +175,4 @@ function ungatedAt(metadata: Json): number | undefined {
     ({ manager }) => manager === POD_LOCK_FIELD_MANAGER,
   );
   return parseTime(write?.time);
-}
-
-function workloadOf(metadata: Json, labels: Json): Workload | undefined {
-  for (const { kind, name } of list(metadata.ownerReferences)) {
-    if (kind !== 'StatefulSet' && kind !== 'DaemonSet') continue;
-    return { kind, name: text(name), revision: text(labels['controller-revision-hash']) };
-  }
-  const revision = text(labels['pod-template-hash']);
-  const owner = list(metadata.ownerReferences).find(({ kind }) => kind === 'ReplicaSet');
-  const replicaSet = text(owner?.name);
-  if (revision === '' || !replicaSet.endsWith(`-${revision}`)) return undefined;
-  return { kind: 'Deployment', name: replicaSet.slice(0, -revision.length - 1), revision };
 }

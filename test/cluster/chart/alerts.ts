@@ -149,7 +149,12 @@ export async function expectSeries(
   const variables = [...text.matchAll(/label_values\((.+), (\w+)\)/g)].map(
     ([, metric = '', label = '']) => ({
       type: 'variable',
-      targets: [{ expr: `group by (${label}) (${metric})`, legendFormat: `{{${label}}}` }],
+      targets: [
+        {
+          expr: `group by (${label}) (${metric.replaceAll('\\"', '"')})`,
+          legendFormat: `{{${label}}}`,
+        },
+      ],
     }),
   );
   const targets = [...panels, ...variables].filter(isSelected).flatMap((one) => one.targets ?? []);

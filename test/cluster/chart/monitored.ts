@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import { codeOf, verbOf } from '../../../src/operator/metrics/counting-transport.ts';
-import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
+import { codeOf, reasonOf, verbOf } from '../../../src/operator/metrics/counting-transport.ts';
+import { ELECTION, ELECTION_TIMES } from '../../../src/operator/own-election.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { Manager } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
@@ -26,6 +26,8 @@ export interface Replica {
   readonly stop: () => void;
   /** Returns the HTTP status with which to reject a request, or undefined to let it through. */
   refuse?: (verb: string) => number | undefined;
+  /** The message of those rejections. */
+  refusal?: string;
   updateDelayMs?: number;
 }
 
@@ -133,16 +135,16 @@ function count(replica: Replica): void {
     if (verb === 'update' && replica.updateDelayMs)
       await pause(replica.host, replica.updateDelayMs);
     const status = replica.refuse?.(verb);
-    const outcome = status === undefined ? await perform() : rejection(status);
-    metrics.countRequest(verb, codeOf(outcome));
+    const outcome = status === undefined ? await perform() : rejection(status, replica.refusal);
+    metrics.countRequest(verb, codeOf(outcome), reasonOf(outcome));
     return outcome;
   };
   requests.request = (request) => intercept(verbOf(request), () => send(request));
   requests.openWatch = (...words) => intercept('watch', () => open(...words));
 }
 
-function rejection(status: number): Outcome<never> {
+function rejection(status: number, message = 'refused'): Outcome<never> {
   const more = { status, retryAfter: undefined };
   if (status >= 500) return { kind: 'unknown', sent: true, error: new Error('refused'), ...more };
-  return { kind: 'refused', reason: '', message: 'refused', causes: [], ...more };
+  return { kind: 'refused', reason: '', message, causes: [], ...more };
 }

@@ -6,6 +6,7 @@ import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.t
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/operator/operator-world.ts';
+import { TestDeployment } from '../../standalone/operator/virtual-deployment.ts';
 import { allFirings, expectSeries, firings, queriesWithData, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 import { TestPods } from './pod-locks/virtual-pods.ts';
@@ -179,6 +180,24 @@ const longestBackoff = briefly(10.9, idleJob, async ({ world }) => {
   await pods.bind('retry');
 });
 
+/** Starts an application with two candidates, and lets Prometheus see its election. */
+async function application({ world }: AlertFixture): Promise<TestDeployment> {
+  const web = new TestDeployment(world);
+  await web.scaleUp(2);
+  await world.advance(1);
+  return web;
+}
+
+async function crashLoop(scene: AlertFixture): Promise<void> {
+  await (await application(scene)).crashAll();
+}
+
+/** Replaces the leading operator, whose successor starts its counters at 0. */
+function restartOperator({ world, leader }: AlertFixture): void {
+  leader.stop();
+  world.replica('operator-c');
+}
+
 const OF_OPERATOR = { namespace: 'leasehold', job: 'leasehold-operator' };
 const OF_LOCKS = { namespace: 'default', lock_namespace: 'default' };
 
@@ -313,6 +332,36 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     },
     labels: { severity: 'warning', trouble: 'late', ...OF_LOCKS },
     summary: 'A scheduled job in default is late',
+  },
+  LeaseholdElectionNoLeader: {
+    fault: crashLoop,
+    within: 6,
+    harmless: async (scene) => {
+      const web = await application(scene);
+      await web.crashAll();
+      await scene.world.advance(2.5);
+      for (const pod of web.pods) await web.run(pod);
+    },
+    labels: { severity: 'warning', election: 'controller', ...OF_LOCKS },
+    summary: 'Election controller in default has had no leader for ',
+  },
+  LeaseholdLeadersCrash: {
+    fault: async (scene) => {
+      const web = await application(scene);
+      await web.crashLeader();
+      await web.crashLeader();
+      restartOperator(scene);
+      await scene.world.advance(1);
+      await web.crashLeader();
+    },
+    within: 8,
+    harmless: async (scene) => {
+      const web = await application(scene);
+      await web.crashLeader();
+      await web.crashLeader();
+    },
+    labels: { severity: 'warning', election: 'controller', ...OF_LOCKS },
+    summary: '3 leaders of election controller in default crashed in the last 30 minutes',
   },
   LeaseholdPodLockNodeLost: {
     fault: terminatingHolder,
@@ -465,6 +514,125 @@ describe('LeaseholdJobTrouble', () => {
   });
 });
 
+describe('elections', () => {
+  type Change = (web: TestDeployment, scene: AlertFixture) => Promise<void>;
+
+  test.each<[string, Change]>([
+    ['a scale to zero', (web) => web.delete()],
+    [
+      'an uninstall whose Pods are killed',
+      async (web, { world }) => {
+        for (const pod of web.pods) await web.terminate(pod);
+        await web.crashAll();
+        await world.advance(1);
+        for (const pod of web.pods) await web.remove(pod);
+      },
+    ],
+    [
+      'four rolling updates',
+      async (web, { world }) => {
+        for (let update = 0; update < 4; update += 1) {
+          const old = web.pods;
+          await web.scaleUp(2);
+          await web.delete(old);
+          await world.advance(1);
+        }
+      },
+    ],
+    [
+      'a rollout whose Pods take eight minutes to start',
+      async (web, { world }) => {
+        await web.delete();
+        const pod = await web.create();
+        await world.advance(8);
+        await web.run(pod);
+      },
+    ],
+    [
+      'a single use, even if its application crashes later',
+      async (web, { world }) => {
+        await web.delete();
+        const pod = await web.start(await web.create());
+        const term = await world.time.settled(pod.leasehold.election('migration').acquire());
+        await world.time.settled(term.resign());
+        await world.deleteLease('controller');
+        await world.advance(5);
+        await web.crashAll();
+      },
+    ],
+    [
+      'restarts of the operator that follow two crashes',
+      async (web, scene) => {
+        await web.crashLeader();
+        await scene.world.die(web.leader);
+        await scene.world.advance(1);
+        restartOperator(scene);
+        await scene.world.advance(1);
+        scene.standby.stop();
+      },
+    ],
+  ])('fire no alert after %s', async (_, change) => {
+    const scene = await start();
+    const web = await application(scene);
+    // A short term would count as a single use, whatever follows.
+    await scene.world.advance(10);
+    await change(web, scene);
+    await scene.world.advance(12);
+    const { scrapes } = scene.world;
+    const last = scrapes.filter(({ at }) => at === scrapes.at(-1)?.at).map(({ text }) => text);
+    expect(last.join('')).toMatch(/^leasehold_election_leaderless_seconds\{.*\} 0$/m);
+    expect(await allFirings(scrapes)).toEqual([]);
+  });
+
+  test('fire LeaseholdElectionNoLeader if all candidates are unhealthy', async () => {
+    const scene = await start();
+    (await application(scene)).isHealthy = false;
+    await scene.world.advance(5);
+    const found = await allFirings(scene.world.scrapes);
+    expect(found.map(({ name }) => name)).toEqual(['LeaseholdElectionNoLeader']);
+  });
+
+  test('keep firing LeaseholdElectionNoLeader while the operator is away for a scrape', async () => {
+    const scene = await start();
+    await crashLoop(scene);
+    await scene.world.advance(5);
+    await briefly(0.6, stopAll, ({ world }) => world.replica('operator-c'))(scene);
+    await scene.world.advance(5);
+    expect(await firings(scene.world, 'LeaseholdElectionNoLeader')).toMatchObject([
+      { until: scene.world.scrapes.at(-1)?.at },
+    ]);
+  });
+
+  test('count a crash once if the operator is scraped twice', async () => {
+    const scene = await start();
+    const web = await application(scene);
+    await web.crashLeader();
+    await web.crashLeader();
+    await scene.world.advance(5);
+    const scrapes = scene.world.scrapes.flatMap((one) => [
+      one,
+      { ...one, target: { ...one.target, job: 'second' } },
+    ]);
+    expect(await firings({ scrapes }, 'LeaseholdLeadersCrash')).toEqual([]);
+  });
+});
+
+test.each([
+  ['a missing permission', 'User "operator" cannot create resource "leases"', 1],
+  ['a quota on Leases', 'exceeded quota: team, requested: count/leases.coordination.k8s.io=1', 0],
+])('LeaseholdOperatorForbidden distinguishes %s', async (_, message, count) => {
+  const scene = await start();
+  scene.leader.refusal = message;
+  refusing('create', 403)(scene);
+  await new TestPods(scene.world).create('first');
+  await scene.world.advance(20);
+  expect(await firings(scene.world, 'LeaseholdOperatorForbidden')).toHaveLength(count);
+  // The team learns of it in both cases.
+  expect(await firings(scene.world, 'LeaseholdPodLockProblem')).toMatchObject([
+    { labels: OF_LOCKS },
+  ]);
+});
+
 describe('Pod locks', () => {
   test('fire no alert while a Pod holds its lock for an hour and another Pod waits', async () => {
     const { world } = await start();
@@ -565,6 +733,9 @@ describe('the dashboard', () => {
     void late.leasehold.lock('invoices').acquire();
     await startJobWorker(scene, fail);
     await terminatingHolder(scene);
+    const web = await application(scene);
+    await web.crashLeader();
+    await web.crashAll();
     await scene.world.advance(7);
     await expectSeries('dashboard.json', scene.world);
   });

@@ -8,7 +8,7 @@ import { listSnapshot } from '../../../src/inspect/list.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import { Manager, type ManagerOptions } from '../../../src/operator/manager.ts';
-import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
+import { ELECTION, ELECTION_TIMES } from '../../../src/operator/own-election.ts';
 import { LOCK_LABEL } from '../../../src/protocol/pod-lock/request.ts';
 import { intercept } from '../operator/operator-world.ts';
 import { PodLockWorld } from '../pod-locks/pod-lock-world.ts';

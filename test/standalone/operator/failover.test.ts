@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Manager } from '../../../src/operator/manager.ts';
-import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
+import { ELECTION, ELECTION_TIMES } from '../../../src/operator/own-election.ts';
 import { ANY_CONTAINER, LEADER_POD_ANNOTATION, microTime } from '../../../src/protocol/lease.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { untilAborted } from '../../../src/util/abort.ts';

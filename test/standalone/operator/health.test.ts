@@ -7,7 +7,7 @@ import { noResponse } from '../../../src/kube/outcome.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import { EventWriter } from '../../../src/operator/events/event-writer.ts';
 import { Manager } from '../../../src/operator/manager.ts';
-import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
+import { ELECTION, ELECTION_TIMES } from '../../../src/operator/own-election.ts';
 import { intercept } from './operator-world.ts';
 import { refused } from '../pod-locks/job-lock-world.ts';
 import { PodLockWorld } from '../pod-locks/pod-lock-world.ts';

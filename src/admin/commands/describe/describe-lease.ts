@@ -1,5 +1,6 @@
 import { remedyText, type Problem } from '../../../diagnosis/problem.ts';
 import { Diagnosis } from '../../../inspect/diagnosis.ts';
+import { readElectionPods } from '../../../inspect/election-pods.ts';
 import { readBlockedRetries, readSkippedRuns } from '../../../inspect/job-lock-problems.ts';
 import { restartsIn } from '../../../inspect/restarts.ts';
 import { withoutLease } from '../../../inspect/served.ts';
@@ -58,7 +59,9 @@ async function readProblems(
 ): Promise<Problem[]> {
   const holders = facts.kind === 'lock' ? facts.holders : [];
   const sessions = holders.flatMap((entry) => snapshot.sessionOf(namespace, entry) ?? []);
-  const problems = new Diagnosis(snapshot, await restartsIn(transport, sessions, pods)).of(facts);
+  const restarts = await restartsIn(transport, sessions, pods);
+  const electionPods = await readElectionPods(transport, snapshot, [facts]);
+  const problems = new Diagnosis(snapshot, restarts, electionPods).of(facts);
   if (facts.kind !== 'lock' || facts.served) return problems;
   const { podLocks, at } = snapshot;
   const state = podLocks.stateOf(facts);

@@ -1,6 +1,7 @@
 import { isOfDeadHolder } from '../../../diagnosis/locks/lock-problem.ts';
 import { needsAttention } from '../../../diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../../inspect/diagnosis.ts';
+import type { ElectionPods } from '../../../inspect/election-pods.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import type { Restarts } from '../../../inspect/restarts.ts';
 import type { Snapshot } from '../../../inspect/snapshot.ts';
@@ -21,8 +22,13 @@ const WARNING_CHECKS: readonly ProblemCheck[] = [
  *
  * @param isBlocked - whether another check has already found a blocked lock
  */
-export function checkStuck(snapshot: Snapshot, isBlocked = false, restarts?: Restarts): Finding[] {
-  const diagnosis = new Diagnosis(snapshot, restarts);
+export function checkStuck(
+  snapshot: Snapshot,
+  isBlocked = false,
+  restarts?: Restarts,
+  electionPods?: ElectionPods,
+): Finding[] {
+  const diagnosis = new Diagnosis(snapshot, restarts, electionPods);
   const all = snapshot.withoutInternalLocks(snapshot.facts);
   const findings = all.flatMap((facts) => findingsOf(facts, diagnosis));
   const isStuck = isBlocked || findings.some(({ check }) => check === 'stuck');
@@ -47,8 +53,8 @@ function stuckData(
   facts: Facts,
   snapshot: Snapshot,
 ): Record<string, unknown> {
-  const since = facts.kind === 'election' ? facts.renewedAt : problem.since;
   const hasSession = isOfDeadHolder(problem) && 'entry' in problem;
+  const since = facts.kind === 'election' ? (facts.renewedAt ?? problem.since) : problem.since;
   return {
     [facts.kind]: facts.name,
     ...(hasSession && { session: problem.entry.session }),

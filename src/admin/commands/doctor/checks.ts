@@ -63,8 +63,8 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
       { run: podLocks },
       { run: ({ cluster, snapshot }) => checkLostNodes(cluster.transport, snapshot) },
       {
-        run: ({ snapshot, restarts }, reported) =>
-          checkStuck(snapshot, reported.some(blocksLock), restarts),
+        run: ({ snapshot, restarts, electionPods }, reported) =>
+          checkStuck(snapshot, reported.some(blocksLock), restarts, electionPods),
       },
       { run: ({ snapshot, restarts }) => checkReservations(snapshot, restarts) },
       {

@@ -1,5 +1,6 @@
 /** What the checks of `doctor` work on. Whatever several checks need is read once, when the first one asks for it. */
 import type { ClusterFlags } from '../../../cli-runtime/connection-options.ts';
+import { readElectionPods, type ElectionPods } from '../../../inspect/election-pods.ts';
 import { readBlockedRetries, type JobLockProblem } from '../../../inspect/job-lock-problems.ts';
 import { listSnapshot } from '../../../inspect/list.ts';
 import { blockingSessions } from '../../../inspect/observe-lock.ts';
@@ -52,6 +53,7 @@ export interface NamespaceContext extends Leases, Pick<DoctorContext, 'cluster' 
   readonly operator: OperatorFinding;
   readonly blockedRetries: readonly JobLockProblem[];
   readonly restarts: Restarts;
+  readonly electionPods: ElectionPods;
 }
 
 export function doctorContext(cluster: Cluster, flags: DoctorFlags, ttl: number): DoctorContext {
@@ -84,6 +86,7 @@ export async function namespaceContext(
     evidence: (await leases()).evidence,
     operator: await operator(),
     blockedRetries: await readBlockedRetries(transport, snapshot.podLocks.locks, snapshot.at),
+    electionPods: await readElectionPods(transport, snapshot),
     restarts: await readRestarts(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
   };
 }

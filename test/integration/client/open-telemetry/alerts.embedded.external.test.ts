@@ -67,8 +67,10 @@ describe.for(Object.entries(EXPORTERS))('the alerts of the manual, on %s', ([, s
     for (let ms = 0; ms < minutes * MINUTE_MS; ms += SCRAPE_INTERVAL_MS) {
       await cluster.time.advance(SCRAPE_INTERVAL_MS);
       const at = wallTimeOf(cluster.time);
-      for (const [pod, scrape] of targets)
-        scrapes.push({ at, target: { namespace: 'billing', pod }, text: await scrape() });
+      for (const [pod, scrape] of targets) {
+        const target = { namespace: 'billing', pod, instance: `${pod}:9464` };
+        scrapes.push({ at, target, text: await scrape() });
+      }
     }
   }
 
@@ -132,6 +134,17 @@ describe.for(Object.entries(EXPORTERS))('the alerts of the manual, on %s', ([, s
       for (const { crash } of replicas) crash();
       await advance(120);
       expect(await firings('NoLeader')).toEqual([[NO_LEADER, 5, 123]]);
+    });
+
+    it('stay silent if the leader is scraped through two Services', async () => {
+      await candidate('a');
+      await candidate('b');
+      await advance(5);
+      scrapes = scrapes.flatMap((one) => [
+        one,
+        { ...one, target: { ...one.target, job: 'other' } },
+      ]);
+      expect([...(await firings('NoLeader')), ...(await firings('TwoLeaders'))]).toEqual([]);
     });
 
     it('fire TwoLeaders if a replica uses the Lease of another namespace', async () => {
