@@ -14,10 +14,11 @@ interface Rule {
   readonly resourceNames?: unknown;
 }
 
-/** What the error says if a permission is missing. */
-interface Advice {
+interface CheckOptions {
   /** Whether the user can pass options to `connect()`, unlike the user of a command. */
   readonly isLibrary: boolean;
+  /** Called when the API server has listed the rules. The confirmation of a denial then takes many more requests. */
+  readonly onFirstResponse?: (() => void) | undefined;
 }
 
 const ELECTION_ADVICE =
@@ -39,7 +40,7 @@ export async function checkPermissions(
   transport: Transport,
   namespace: string,
   shouldRetry: ShouldRetry,
-  { isLibrary }: Advice,
+  { isLibrary, onFirstResponse }: CheckOptions,
 ): Promise<boolean> {
   let review: Outcome<RulesReview>;
   do {
@@ -54,6 +55,7 @@ export async function checkPermissions(
     if (review.kind === 'refused' && review.status === 403) return false;
     throw connectError(review);
   }
+  onFirstResponse?.();
   // A malformed list counts as empty.
   const rules = listOf(review.body.status?.resourceRules);
   const listed = (verb: string): boolean => rules.some((rule) => allows(rule as Rule | null, verb));

@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 import { rejectOnAbort } from '../../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../../util/errors.ts';
+import type { ConnectOptions } from '../../../client/options.ts';
 import type { Leasehold } from '../../../index.ts';
 import type { Term } from '../../../primitives/election/term.ts';
 import {
@@ -244,14 +245,17 @@ function numberOf(text: string): number {
 async function openForElection(flags: ElectFlags, { announcerFor }: Holdings): Promise<Leasehold> {
   const { crashDelay } = flags;
   const purpose = { isForOthers: flags.http !== undefined, announcerFor };
-  try {
-    if (flags.http === undefined) return await open(flags, { crashDelay }, purpose);
-    const { connectSidecar } = await import('../../../sidecar/startup.ts');
-    return await connectSidecar((options) => open(flags, { ...options, crashDelay }, purpose));
-  } catch (error) {
-    if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    return open(flags, { checkPermissions: false, crashDelay }, purpose);
-  }
+  const connect = async (options: ConnectOptions): Promise<Leasehold> => {
+    try {
+      return await open(flags, { ...options, crashDelay }, purpose);
+    } catch (error) {
+      if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
+      return open(flags, { checkPermissions: false, crashDelay }, purpose);
+    }
+  };
+  if (flags.http === undefined) return connect({});
+  const { connectSidecar } = await import('../../../sidecar/startup.ts');
+  return connectSidecar(connect);
 }
 
 interface TermContext {
