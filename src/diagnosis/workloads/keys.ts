@@ -1,10 +1,10 @@
 /** Finds labels, annotations and gates that are misplaced or misspelt. */
 import { LOCK_GATE, LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
 import { text } from '../../util/lenient-json.ts';
+import { SIDECAR_LABEL } from './sidecar.ts';
 import { objectAtPath, setLine, type Workload, type WorkloadProblem } from './workload.ts';
 
 const PREFIX = 'leasehold.dev/';
-const SIDECAR_LABEL = `${PREFIX}sidecar`;
 const OPTIONS = [
   'permits',
   'mode',

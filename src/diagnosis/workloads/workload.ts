@@ -98,7 +98,7 @@ function isBuiltInController({ controller, apiVersion, kind }: Json): boolean {
   return apiVersion === 'apps/v1' || apiVersion === 'batch/v1' || kind === 'ReplicationController';
 }
 
-function hasFinished({ phase, conditions }: Json): boolean {
+export function hasFinished({ phase, conditions }: Json): boolean {
   if (phase === 'Succeeded' || phase === 'Failed') return true;
   return list(conditions).some(
     ({ type, status }) => (type === 'Complete' || type === 'Failed') && status === 'True',

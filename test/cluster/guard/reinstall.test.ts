@@ -78,9 +78,15 @@ describe('the guard protects a living holder, and lets others remove a dead one,
     );
   });
 
-  test('after rollbacks that turn it off and on', async () => {
+  test('after rollbacks that turn it off, which doctor -A reports, and on', async () => {
     await expectToSurvive(
-      () => site.helm('rollback', 'second', '2'),
+      async () => {
+        await site.helm('rollback', 'second', '2');
+        expect(await doctor(undefined, 'guard', ['-A'])).toMatchObject({
+          level: 'warning',
+          data: { installed: false, namespaces: [guarded.namespace] },
+        });
+      },
       () => site.helm('rollback', 'second', '1'),
     );
   });
@@ -205,12 +211,16 @@ function deleteGuard(): Promise<string> {
   return site.kubectl('delete', '-f', 'deploy/guard');
 }
 
-async function doctor(kubeconfig = site.cluster.kubeconfigPath): Promise<Finding | undefined> {
-  const args = ['doctor', '-n', guarded.namespace, '-o', 'json'];
+async function doctor(
+  kubeconfig = site.cluster.kubeconfigPath,
+  name = 'guard-cache',
+  scope = ['-n', guarded.namespace],
+): Promise<Finding | undefined> {
+  const args = ['doctor', ...scope, '-o', 'json'];
   const { output, errors } = await leasehold(kubeconfig, ...args);
   expect(errors).toBe('');
   const { findings } = JSON.parse(output) as { findings: Finding[] };
-  return findings.find(({ check }) => check === 'guard-cache');
+  return findings.find(({ check }) => check === name);
 }
 
 async function remedy(): Promise<string> {

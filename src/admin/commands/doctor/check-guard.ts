@@ -1,7 +1,10 @@
 import type { Cluster } from '../../../kube/cluster.ts';
+import { collect } from '../../../kube/informer/collection.ts';
 import { isMissing, type Outcome } from '../../../kube/outcome.ts';
 import { errorOf, isTemporary } from '../../../kube/status-error.ts';
 import { cmd } from '../../../cli-runtime/output/command-line.ts';
+import { objectAt, text } from '../../../util/lenient-json.ts';
+import { listed } from '../../../util/text.ts';
 import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
@@ -30,6 +33,7 @@ const MARKING_OBJECTS = [
 const MARK_LABEL = 'leasehold.dev/settles';
 /** Control plane namespaces. The guard's admission policies never apply to them. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
+const MAX_NAMED = 5;
 
 function installRemedy(): string {
   return `install the chart with guard.enabled=true (docs/operations/guard.md), or: ${cmd`kubectl apply -f deploy/guard-cache -f deploy/guard`}`;
@@ -45,8 +49,11 @@ export interface GuardState {
 /**
  * Checks whether the guard (leasehold's admission policies) is installed and protects this namespace. Sends up to nine
  * GETs.
+ *
+ * @param isAllNamespaces - whether to list the namespaces that rely on the guard, if it is not installed
  */
-export async function checkGuard({ transport, namespace }: Cluster): Promise<Finding> {
+export async function checkGuard(cluster: Cluster, isAllNamespaces = false): Promise<Finding> {
+  const { transport, namespace } = cluster;
   const ofNamespace = transport.request<{ metadata?: { labels?: Record<string, string> } }>({
     method: 'GET',
     path: `/api/v1/namespaces/${namespace}`,
@@ -62,6 +69,10 @@ export async function checkGuard({ transport, namespace }: Cluster): Promise<Fin
   const isKnown = outcomes.every((outcome) => outcome.kind === 'done' || isMissing(outcome));
   const missing = objects.filter((_, index) => outcomes[index]?.kind !== 'done');
   const read = await ofNamespace;
+  if (isAllNamespaces && isKnown && missing.length === GUARD_OBJECTS.length) {
+    const unguarded = await findUnguarded(cluster);
+    if (unguarded) return unguarded;
+  }
   const finding = judgeGuard(
     {
       missing: isKnown ? missing : undefined,
@@ -80,6 +91,37 @@ export async function checkGuard({ transport, namespace }: Cluster): Promise<Fin
     level: 'warning',
     message,
     remedy: 'run it again once the API server responds',
+  };
+}
+
+/** Reports the namespaces that are labelled to enforce the missing guard, if there are any. */
+async function findUnguarded({ transport }: Cluster): Promise<Finding | undefined> {
+  const collection = { path: '/api/v1/namespaces', selector: `${LABEL}=enforced` };
+  const outcome = await collect(transport, collection, (one) =>
+    text(objectAt(one, 'metadata').name),
+  );
+  if (outcome.kind !== 'done') {
+    const { message } = errorOf(outcome, 'list the namespaces that enforce the guard');
+    return {
+      check: 'guard',
+      level: isTemporary(outcome) ? 'warning' : 'info',
+      message: `the guard: not installed; ${message}`,
+      remedy: `no namespace should have its label: ${cmd`kubectl get namespaces -l ${collection.selector}`}`,
+      data: { installed: false, enforced: null },
+    };
+  }
+  return outcome.body.items.length === 0 ? undefined : unguardedFinding(outcome.body.items);
+}
+
+function unguardedFinding(namespaces: readonly string[]): Finding {
+  const names = listed(namespaces, MAX_NAMED);
+  const subject = namespaces.length === 1 ? `namespace ${names} has` : `namespaces ${names} have`;
+  return {
+    check: 'guard',
+    level: 'warning',
+    message: `the guard: ${subject} the label ${LABEL}=enforced, but the guard's admission policies are not installed, so no write is rejected`,
+    remedy: installRemedy(),
+    data: { installed: false, enforced: true, namespaces },
   };
 }
 
@@ -102,17 +144,10 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
     return { ...base, level: 'info', message, remedy };
   }
   if (missing.length === GUARD_OBJECTS.length) {
-    const [level, message] =
-      enforced === true
-        ? ([
-            'warning',
-            `the guard: namespace ${namespace} has the label ${LABEL}=enforced, but the guard's admission policies are not installed, so no write is rejected`,
-          ] as const)
-        : ([
-            'info',
-            'the guard: not installed. It is an optional set of admission policies that reject writes that steal locks',
-          ] as const);
-    return { ...base, level, message, remedy: installRemedy() };
+    if (enforced === true) return unguardedFinding([namespace]);
+    const message =
+      'the guard: not installed. It is an optional set of admission policies that reject writes that steal locks';
+    return { ...base, level: 'info', message, remedy: installRemedy() };
   }
   if (missing.length > 0) {
     const message = `the guard's admission policies are incomplete: ${missing.join(', ')} missing`;

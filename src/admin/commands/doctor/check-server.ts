@@ -59,9 +59,14 @@ export async function probeServer({ transport, access }: Cluster): Promise<Versi
   };
 }
 
-export function checkVersion({ response }: VersionProbe): Finding {
-  const { major, minor, gitVersion } = response.body;
-  const number = Number.parseInt(minor ?? '');
+/** The minor version of Kubernetes; NaN if it is unknown. */
+export function minorVersion(probe: VersionProbe | Finding): number {
+  return 'check' in probe ? Number.NaN : Number.parseInt(probe.response.body.minor ?? '');
+}
+
+export function checkVersion(probe: VersionProbe): Finding {
+  const { major, minor, gitVersion } = probe.response.body;
+  const number = minorVersion(probe);
   const base = { check: 'version', data: { gitVersion: gitVersion ?? null } };
   const name = `Kubernetes ${gitVersion ?? `${major ?? '?'}.${minor ?? '?'}`}`;
   if (gitVersion === undefined && major === undefined) {

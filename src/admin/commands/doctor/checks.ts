@@ -20,7 +20,9 @@ import {
   checkNamespace,
   checkSessionOwner,
   checkVersion,
+  minorVersion,
 } from './check-server.ts';
+import { checkSidecars } from './check-sidecars.ts';
 import { checkDeadlocks, checkStuck } from './check-stuck.ts';
 import { checkTokens } from './check-tokens.ts';
 import { checkWorkloads } from './check-workloads.ts';
@@ -77,6 +79,10 @@ export const CHECKS: readonly Check<DoctorContext>[] = [
   {
     run: async ({ cluster, scope, operator }) =>
       checkWorkloads(cluster.transport, scope, await operator()),
+  },
+  {
+    run: async ({ cluster, scope, probe }) =>
+      checkSidecars(cluster.transport, scope, minorVersion(await probe())),
   },
   { run: ({ cluster, scope }) => checkLabels(cluster.transport, scope) },
   { run: async ({ reads }) => (await reads()).finding },

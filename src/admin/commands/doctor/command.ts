@@ -20,6 +20,7 @@ results. It checks
   reservations that block a queue, were edited, or hold no lock
   broken barriers, recent takeovers of elections, and old locks of Terraform
   whether the lock servers are reachable, and have enough replicas
+  Pods that have the sidecar's label, but no sidecar
   whether the guard protects this namespace, and whether an operator runs
 
 It is read-only, with two exceptions. To query lock servers, it creates its own

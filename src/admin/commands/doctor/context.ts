@@ -66,7 +66,7 @@ export function doctorContext(cluster: Cluster, flags: DoctorFlags, ttl: number)
     probe: memoized(() => probeServer(cluster)),
     leases: memoized(() => readLeases(cluster, scope)),
     reads: memoized(() => checkReads(cluster, ttl)),
-    guard: memoized(() => checkGuard(cluster)),
+    guard: memoized(() => checkGuard(cluster, scope === undefined)),
     operator: memoized(() => checkOperator(cluster)),
   };
 }
