@@ -7,10 +7,14 @@ const TYPES = [
   ['Pod', /^(po|pods?)$/i],
   ['Job', /^jobs?((\.v1)?\.batch)?$/i],
   ['CronJob', /^(cj|cronjobs?)((\.v1)?\.batch)?$/i],
+  ['Deployment', /^(deploy|deployments?)((\.v1)?\.apps)?$/i],
+  ['ReplicaSet', /^(rs|replicasets?)((\.v1)?\.apps)?$/i],
+  ['StatefulSet', /^(sts|statefulsets?)((\.v1)?\.apps)?$/i],
+  ['DaemonSet', /^(ds|daemonsets?)((\.v1)?\.apps)?$/i],
 ] as const;
 
 export interface WorkloadRef {
-  readonly kind: 'Pod' | 'Job' | 'CronJob';
+  readonly kind: Exclude<(typeof TYPES)[number][0], 'Lease'>;
   readonly name: string;
 }
 

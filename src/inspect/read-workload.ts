@@ -1,15 +1,20 @@
-import { objectAtPath, templatePath } from '../diagnosis/workloads/workload.ts';
+import { objectAtPath, templatePath, WORKLOAD_KINDS } from '../diagnosis/workloads/workload.ts';
 import { collect, type Collection } from '../kube/informer/collection.ts';
 import { isMissing, type Outcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/requests.ts';
-import { controllerOf } from '../protocol/pod-lock/job.ts';
 import { lockingPod, type LockingPod } from '../protocol/pod-lock/locking-pod.ts';
 import { parseRequest, type PodLockRequest } from '../protocol/pod-lock/request.ts';
-import { objectAt, text, type Json } from '../util/lenient-json.ts';
+import { list as objectsIn, objectAt, text, type Json } from '../util/lenient-json.ts';
 import type { WorkloadRef } from './object-ref.ts';
 
-/** A Pod, Job or CronJob, and what it owns. A deleted one may still have Pods, and hold a lock. */
+/** The kinds that own their Pods through another kind. */
+const INTERMEDIATE_KINDS: Partial<Record<WorkloadRef['kind'], WorkloadRef['kind']>> = {
+  CronJob: 'Job',
+  Deployment: 'ReplicaSet',
+};
+
+/** A Pod or its workload, and what it owns. A deleted one may still have Pods, and hold a lock. */
 export interface WorkloadFacts extends WorkloadRef {
   readonly namespace: string;
   readonly isFound: boolean;
@@ -50,24 +55,34 @@ export async function readWorkload(
     const pod = lockingPod(object);
     return { ...workload, jobs: new Set(), pods: pod ? [pod] : [] };
   }
-  const jobs = new Set(kind === 'Job' ? [name] : await list('Job', (job) => runOf(name, job)));
-  // No label selects these Pods: a program needs none for its locks, and a Job may have a manual selector.
-  const pods = await list('Pod', (item) => {
-    const owner = controllerOf(objectAt(item, 'metadata'), 'Job');
-    return owner && jobs.has(owner.name) ? lockingPod(item) : undefined;
-  });
-  return { ...workload, jobs, pods };
+  const intermediate = INTERMEDIATE_KINDS[kind];
+  const ownerKind = intermediate ?? kind;
+  const owners = new Set(
+    intermediate
+      ? await list(intermediate, (item) =>
+          controllerName(item, kind) === name ? text(objectAt(item, 'metadata').name) : undefined,
+        )
+      : [name],
+  );
+  // No label selects these Pods: a program needs none for its locks, and the selectors of workloads may overlap.
+  const pods = await list('Pod', (item) =>
+    owners.has(controllerName(item, ownerKind)) ? lockingPod(item) : undefined,
+  );
+  return { ...workload, jobs: ownerKind === 'Job' ? owners : new Set(), pods };
 }
 
 function collectionOf(kind: WorkloadRef['kind'], namespace: string): Collection {
-  const group = kind === 'Pod' ? '/api/v1' : '/apis/batch/v1';
+  const group = `/${kind === 'Pod' ? 'api' : 'apis'}/${WORKLOAD_KINDS[kind]}`;
   return { path: `${group}/namespaces/${namespace}/${kind.toLowerCase()}s` };
 }
 
-/** The Job's name, if it is a scheduled or manual run of this CronJob. */
-function runOf(cronJob: string, job: unknown): string | undefined {
-  const metadata = objectAt(job, 'metadata');
-  return controllerOf(metadata, 'CronJob')?.name === cronJob ? text(metadata.name) : undefined;
+/** The name of the object's controller; empty unless that is of this kind. */
+function controllerName(object: unknown, kind: WorkloadRef['kind']): string {
+  const owner = objectsIn(objectAt(object, 'metadata').ownerReferences).find(
+    (one) =>
+      one.controller === true && one.apiVersion === WORKLOAD_KINDS[kind] && one.kind === kind,
+  );
+  return text(owner?.name);
 }
 
 function requestOf(

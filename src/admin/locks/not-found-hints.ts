@@ -58,8 +58,8 @@ export function nameHint(snapshot: Snapshot, name: string): string {
   if (names.length > 0) return `did you mean ${names.map(printable).join(', ')}?`;
   const unused = 'if it is a lock, it is free, and so has no Lease';
   return parseObjectRef(name)
-    ? `${unused}. TYPE/NAME works only for lease, pod, job and cronjob`
-    : `${unused}. For a workload, use pod/NAME, job/NAME or cronjob/NAME`;
+    ? `${unused}. TYPE/NAME works only for lease, pod, job, cronjob, deployment, replicaset, statefulset and daemonset`
+    : `${unused}. For a workload, use TYPE/NAME, such as pod/NAME or deployment/NAME`;
 }
 
 /**

@@ -13,9 +13,10 @@ The name is the one that applications use, or the name of the Lease. If several
 match, a lock comes first, then an election, then a session. A lock that nobody
 holds or waits for has no Lease, so there is nothing to describe.
 
-TYPE/NAME works as in kubectl, for lease, pod, job and cronjob. For a Pod, Job
-or CronJob, the command shows what its Pods and their programs hold or wait for,
-except on lock servers. A lock whose name has this form comes first.
+TYPE/NAME works as in kubectl, for lease, pod, job, cronjob, deployment,
+replicaset, statefulset and daemonset. For a workload, the command shows what
+its Pods and their programs hold or wait for, except on lock servers. A lock
+whose name has this form comes first.
 
 'since' comes from the holder's or waiter's clock, and ages are computed with
 the API server's clock. A process considers its locks lost when a fifth of the
@@ -27,7 +28,7 @@ With --server it connects to that lock server, and needs an application's Role.
 
 Examples
   leasehold describe invoices -n billing
-  leasehold describe job/backup
+  leasehold describe deployment/billing
   leasehold describe 'nightly report / EU'
   leasehold describe order-17 --server orders
   leasehold describe billing-x2kq4-1f9a3c21 -o json | jq '.holds'
@@ -35,14 +36,14 @@ Examples
 `;
 
 const EXIT_CODES = plainExitCodesHelp([
-  ['66', 'there is no Lease, Pod, Job or CronJob with this name'],
+  ['66', 'there is no Lease, Pod or workload with this name'],
 ]);
 
 export function addDescribeCommand(program: Command): void {
   const command = program
     .command('describe')
-    .summary('show details of a lock, election, Pod or Job')
-    .description('Shows the details of a lock, election or session, or the locks of a Pod or Job.')
+    .summary('show details of a lock, election or workload')
+    .description('Shows the details of a lock, election or session, or the locks of a workload.')
     .usage('NAME | TYPE/NAME [options]')
     .argument('<name>', 'a lock, an election, a session, or TYPE/NAME')
     .addOption(

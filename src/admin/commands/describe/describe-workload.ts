@@ -21,7 +21,7 @@ import { warnIfNamespaceMissing } from '../../locks/not-found-hints.ts';
 const MAX_DESCRIBED = 3;
 
 /**
- * Prints what a Pod, Job or CronJob holds or waits for, and returns the exit code.
+ * Prints what a Pod or workload holds or waits for, and returns the exit code.
  *
  * @param home - the snapshot of the workload's namespace
  */

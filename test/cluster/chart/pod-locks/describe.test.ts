@@ -1,4 +1,4 @@
-/** What the person on call sees, starting from any object. The test acts as the controllers of Jobs and CronJobs. */
+/** What the person on call sees, starting from any object. The test acts as the controllers of the workloads. */
 import { readFile } from 'node:fs/promises';
 import { beforeAll, expect, test } from 'vitest';
 import { findKubectl } from '../../../../harness/cluster/binaries.ts';
@@ -21,7 +21,7 @@ function create(kind: WorkloadKind, name: string, owner?: Json, options = {}): P
   const { cluster, namespace } = fixture();
   const { name: ownerName, uid } = objectAt(owner, 'metadata');
   const ownerReferences = owner && [
-    { apiVersion: 'batch/v1', kind: owner.kind, name: ownerName, uid, controller: true },
+    { apiVersion: owner.apiVersion, kind: owner.kind, name: ownerName, uid, controller: true },
   ];
   const object = newWorkload(kind, {
     metadata: { name, ownerReferences },
@@ -52,6 +52,14 @@ beforeAll(async () => {
   await create('Pod', 'manual-x', await create('Job', 'manual', await create('CronJob', 'backup')));
   await create('Pod', 'remote', undefined, { 'lock-namespace': elsewhere });
   await create('Pod', 'invalid', undefined, { permits: 'two' });
+  const web = await create('ReplicaSet', 'web-1', await create('Deployment', 'web'));
+  const { name, uid } = objectAt(web, 'metadata');
+  const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid, controller: true };
+  const appPath = `${workloadsPath('Pod', namespace)}/app`;
+  await cluster.expect('PATCH', appPath, { metadata: { ownerReferences: [owner] } });
+  await create('Deployment', 'web-1');
+  await create('Pod', 'store-0', await create('StatefulSet', 'store'), { permits: 'two' });
+  await create('Pod', 'agent-x', await create('DaemonSet', 'agent'), { permits: 'two' });
   const operator = fixture().start(
     'operator',
     '--pod-locks',
@@ -94,9 +102,19 @@ test.each([
   ['migrate', 'suggests the Job', /^exit 66 .* did you mean job\/migrate\?/],
   [
     'deployment/web',
-    'lists the supported types',
-    /^exit 66 .* only for lease, pod, job and cronjob/,
+    "shows the locks and elections of its Pods' programs",
+    /^exit 0 Deployment web .* Leads election controller Holds lock job\/shadowed/,
   ],
+  ['rs/web-1', 'shows the same', /^exit 0 ReplicaSet web-1 .* Leads election controller/],
+  [
+    'deploy/web-1',
+    'ignores the Pods of a ReplicaSet of that name',
+    /^exit 0 Deployment web-1 .* Holds no lock Waits for no lock/,
+  ],
+  ['sts/store', "shows its Pod's problem", /^exit 0 .* Cause: Pod store-0 cannot start/],
+  ['daemonset.apps/agent', "shows its Pod's problem", /^exit 0 .* Cause: Pod agent-x cannot start/],
+  ['deployment/missing', 'reports the missing Deployment', /^exit 66 .* no Deployment missing/],
+  ['service/web', 'lists the supported types', /^exit 66 .* only for lease, pod, job, cronjob, /],
 ])('describe %s %s', async (name, _, expected) => {
   expect(await described(name)).toMatch(expected);
 });
