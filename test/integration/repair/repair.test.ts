@@ -101,6 +101,16 @@ describe('leasehold release', () => {
     },
   );
 
+  test('given the name of a free lock, `pause` prints the command that pauses the lock', async () => {
+    const { code, errors } = await fixture().run('pause', 'free-lock', '--yes');
+    expect(code).toBe(66);
+    const [, command = ''] = /To pause a lock: leasehold (.*) -n /.exec(errors) ?? [];
+    expect(await fixture().run(...command.split(' '), '--yes')).toMatchObject({ code: 0 });
+    expect(await fixture().run('resume', 'free-lock', '--yes')).toMatchObject({ code: 0 });
+    const again = await fixture().run('resume', 'free-lock', '--yes');
+    expect(again.errors).toContain('If it is a lock, it is not paused');
+  });
+
   test('given the name of a scheduled job, suggests `describe` and does not suggest deleting the Lease', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
