@@ -32,9 +32,14 @@ spec:
           schedulingGates: [{ name: leasehold.dev/lock }]
           automountServiceAccountToken: false
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: prune
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']
 ---
 # A Pod may use a lock in another namespace only if its ServiceAccount may write Leases there.
@@ -94,9 +99,14 @@ spec:
           # The operator takes the lock, so the Pod needs no token.
           automountServiceAccountToken: false
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']
 ---
 apiVersion: v1
@@ -132,9 +142,14 @@ spec:
           serviceAccountName: backup
           automountServiceAccountToken: false
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']
 ---
 apiVersion: v1
@@ -170,7 +185,12 @@ spec:
           serviceAccountName: backup
           automountServiceAccountToken: false
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']

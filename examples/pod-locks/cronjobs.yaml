@@ -23,9 +23,14 @@ spec:
           # Optional on Kubernetes 1.36 and later, where the chart adds the gate.
           schedulingGates: [{ name: leasehold.dev/lock }]
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']
 ---
 apiVersion: batch/v1
@@ -47,7 +52,12 @@ spec:
         spec:
           schedulingGates: [{ name: leasehold.dev/lock }]
           restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: vacuum
               image: docker.io/library/busybox:1.37
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, 'echo started; sleep 15; echo finished']

@@ -24,9 +24,14 @@ spec:
       # Optional on Kubernetes 1.36 and later, where the chart adds the gate.
       schedulingGates: [{ name: leasehold.dev/lock }]
       terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: importer
           image: docker.io/library/busybox:1.37
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command:
             - sh
             - -c

@@ -10,9 +10,15 @@ spec:
       labels: { app: postgres }
     spec:
       automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999 # the image's user postgres
+        runAsGroup: 999
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: postgres
           image: docker.io/library/postgres:17
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - { name: POSTGRES_HOST_AUTH_METHOD, value: trust }
           ports:

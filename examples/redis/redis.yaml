@@ -10,9 +10,15 @@ spec:
       labels: { app: redis }
     spec:
       automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999 # the image's user redis
+        runAsGroup: 999
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: redis
           image: docker.io/library/redis:7
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           args: [--save, '', --appendonly, 'no']
           ports:
             - containerPort: 6379

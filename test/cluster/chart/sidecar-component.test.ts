@@ -263,7 +263,8 @@ test('deploy/sidecar includes its RBAC objects, sets a non-root runAsUser, and d
 });
 
 test('the Kustomization of docs/guides/sidecar.md is accepted by the API server', async () => {
-  const [kustomization = {}] = manifestsIn('docs/guides/sidecar.md');
+  const kustomization =
+    manifestsIn('docs/guides/sidecar.md').find((one) => 'components' in one) ?? {};
   const built = await build({
     'kustomization.yaml': kustomization,
     'deployment.yaml': workload('Deployment', 'invoices', 'true'),

@@ -41,9 +41,13 @@ spec:
       labels: { app: {{ .Release.Name }}, component: application }
     spec:
       serviceAccountName: {{ .Release.Name }}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: application
           image: {{ .Values.image }}
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           args: [run, --, node, example/main.ts]
           volumeMounts: [{ name: source, mountPath: /app/example }]
       volumes:

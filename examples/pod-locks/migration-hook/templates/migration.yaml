@@ -26,7 +26,12 @@ spec:
       # Optional on Kubernetes 1.36 and later, where leasehold's chart adds the gate.
       schedulingGates: [{ name: leasehold.dev/lock }]
       restartPolicy: Never
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: migration
           image: {{ .Values.migration.image }}
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command: [sh, -c, {{ .Values.migration.command | quote }}]
