@@ -139,6 +139,6 @@ function rolesText({ held, led }: { held: boolean; led: boolean }): string {
 export function commands(kubeconfig: string): readonly string[] {
   return [
     `kubectl --kubeconfig ${kubeconfig} get leases -w`,
-    `npx node src/cli/main.ts ls --kubeconfig ${kubeconfig}`,
+    `node src/cli/main.ts ls --kubeconfig ${kubeconfig}`,
   ];
 }

@@ -146,7 +146,7 @@ describe('the live view', () => {
       Play: http://127.0.0.1:41893/?key=kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk
       ttl 3 s (usually 15 s). Ctrl-C ends. From another terminal in this directory:
       kubectl --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig get leases -w
-      npx node src/cli/main.ts ls --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig"
+      node src/cli/main.ts ls --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig"
     `);
   });
 
