@@ -1,3 +1,4 @@
+import { kindOf } from '../util/arguments.ts';
 import { builtins } from '../util/builtins.ts';
 import { invalid } from '../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from './lease.ts';
@@ -76,7 +77,9 @@ function slugOf(text: string, maxLength: number): string {
     .replace(/^-+|-+$/g, '');
 }
 
-export function checkNamespace(namespace: string): void {
+export function checkNamespace(namespace: unknown): void {
+  if (typeof namespace !== 'string')
+    throw invalid(`namespace is ${kindOf(namespace)}: give a string, or leave it out`);
   if (namespace.length > 63 || !/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(namespace)) {
     throw invalid(
       `namespace ${JSON.stringify(namespace)} is not a DNS label (a-z, 0-9 and -, at most 63 characters)`,

@@ -142,6 +142,8 @@ interface RouteMatch {
   readonly inPath: Readonly<Record<string, string>>;
 }
 
+const SLASH_ADVICE = 'a / in a name is written as %2F';
+
 function operationOf(method: string, path: string): RouteMatch {
   for (const { template, operations, pattern } of ROUTES) {
     const found = pattern.exec(path);
@@ -149,13 +151,12 @@ function operationOf(method: string, path: string): RouteMatch {
     const operation = operations[method === 'HEAD' ? 'get' : method.toLowerCase()];
     if (operation) return { template, operation, inPath: found.groups ?? {} };
     const allow = Object.keys(operations).join(', ').toUpperCase();
-    throw new HttpError(405, `${template} takes ${allow}, not ${method}`, { allow });
+    // A slash in a name, or after it, makes the path look like one with an id.
+    const advice = method === 'POST' && template.endsWith('/{id}') ? `; ${SLASH_ADVICE}` : '';
+    throw new HttpError(405, `${template} takes ${allow}, not ${method}${advice}`, { allow });
   }
   const all = ROUTES.map(({ template }) => template).join(', ');
-  throw new HttpError(
-    404,
-    `there is no ${path}: valid paths are ${all}; a / in a name is written as %2F`,
-  );
+  throw new HttpError(404, `there is no ${path}: valid paths are ${all}; ${SLASH_ADVICE}`);
 }
 
 function rejectUnknown(fields: readonly [string, unknown][], { parameters }: Operation): void {

@@ -17,6 +17,8 @@ export interface Schema {
    * message.
    */
   readonly else?: Schema;
+  /** The values that `then` rejects. */
+  readonly if?: { readonly not?: Schema };
   readonly definitions?: Readonly<Record<string, Schema>>;
   /** `false` marks a forbidden property. */
   readonly properties?: Readonly<Record<string, Schema | false>>;
@@ -53,7 +55,8 @@ export async function valuesBySchema(give: (leaf: Leaf) => unknown): Promise<unk
     }
     if (types.includes('object')) return fields(schema);
     if (schema.enum) return undefined;
-    return give({ type: types[0] ?? '', pattern: new RegExp(schema.pattern ?? ''), isRequired });
+    const pattern = new RegExp(schema.pattern ?? schema.if?.not?.pattern ?? '');
+    return give({ type: types[0] ?? '', pattern, isRequired });
   }
 
   function fields({ properties = {}, additionalProperties, required }: Schema): unknown {

@@ -51,7 +51,7 @@ test('the operator has the flag and the permissions for Jobs only with both Pod 
 
 describe('a value of an unexpected type', () => {
   test.each([4444412, true])(
-    'such as %s instead of a string is rejected with a hint to quote it',
+    'such as %s instead of a string is rejected with a hint to quote it, or to add a unit',
     async (wrong) => {
       let count = 0;
       const values = await valuesBySchema(({ type }) => {
@@ -61,7 +61,9 @@ describe('a value of an unexpected type', () => {
       });
       const refusal = await renderFile(JSON.stringify(values)).then(() => '', String);
       expect(
-        refusal.match(/^ *- at .*: value must be 'in quotes, .* use --set-string\)'$/gm),
+        refusal.match(
+          /^ *- at .*: value must be '(in quotes, .* use --set-string\)|a duration with .*)'$/gm,
+        ),
       ).toHaveLength(count);
       expect(refusal).not.toContain('want string');
       expect(count).toBeGreaterThan(50);
@@ -125,6 +127,8 @@ describe('the schema', () => {
     'metrics.serviceMonitor.interval=1m30s',
     'networkPolicy.egress.cidrs={10.0.0.1/32,fd00::1/128}',
     'global.anything=1',
+    'commonLabels.team=Billing_Team-2.b,commonLabels.empty=',
+    'operator.resources.limits.cpu=1,operator.resources.limits.memory=0.5Gi,sidecar.resources.limits.memory=129e6',
     'lockServers[0].name=orders,lockServers[0].ttl=1m,lockServers[0].replicas=1',
     'lockServers[0].name=orders,lockServers[0].ttl=1m30s',
   ])('accepts %s', async (values) => {
@@ -144,6 +148,13 @@ describe('the schema', () => {
     ['lockServers[0].name=Orders', '/lockServers/0/name'],
     ['lockServers[0].name=orders,lockServers[0].ttl=500ms', '/lockServers/0/ttl'],
     ['lockServers[0].name=orders,lockServers[0].ttl=1m30m', '/lockServers/0/ttl'],
+    ['lockServers[0].name=orders,lockServers[0].ttl=30', /ttl': .*a duration with a unit/],
+    ['metrics.serviceMonitor.interval=30', /interval': .*a duration with a unit/],
+    ['commonLabels.team=Billing Team', /commonLabels\/team': .*a label value/],
+    ['operator.podLabels.team=-', /podLabels\/team': .*a label value/],
+    ['operator.resources.limits.memory=512MB', /limits\/memory': .*such as 512Mi/],
+    ['sidecar.resources.requests.cpu=1 core', /requests\/cpu': .*a quantity/],
+    ['lockServers[0].name=a,lockServers[0].resources.limits.memory=1gi', /memory': .*a quantity/],
   ])('rejects %s', async (values, named) => {
     await expect(render('--set', values)).rejects.toThrow(named);
   });

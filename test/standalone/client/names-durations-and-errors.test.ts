@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { connect } from '../../../src/index.ts';
 import { lockDelaySeconds } from '../../../src/protocol/lock-delay.ts';
 import { limitOf, milliseconds, ttlSeconds } from '../../../src/util/duration.ts';
 import { LeaseholdError, isLeaseholdError } from '../../../src/util/errors.ts';
@@ -38,6 +39,12 @@ describe('names', () => {
     for (const name of ['', 'a.b', 'A', '-a', 'a'.repeat(64), 'a/b', '..']) {
       expect(() => checkNamespace(name)).toThrow(failure('INVALID_ARGUMENT'));
     }
+  });
+
+  it('of namespaces cannot be null', async () => {
+    await expect(connect({ namespace: null as never })).rejects.toThrow(
+      failure('INVALID_ARGUMENT', 'namespace is null: give a string, or leave it out'),
+    );
   });
 });
 
@@ -131,6 +138,9 @@ describe('durations', () => {
     expect(() => lockDelaySeconds(15)).toThrow(`lockDelay ${meant}`);
     expect(() => milliseconds('15', '--timeout')).toThrow(
       /^--timeout is "15": give .*up to '596h'$/,
+    );
+    expect(() => ttlSeconds('15', 'ttl')).toThrow(
+      `ttl is "15": give whole seconds, from '2s' to '3600s'`,
     );
     expect(() => ttlSeconds(1_500, 'ttl')).toThrow("ttl is 1500: give whole seconds, from '2s'");
   });

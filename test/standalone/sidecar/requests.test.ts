@@ -70,6 +70,13 @@ describe('a request to the sidecar', () => {
     }
   });
 
+  it.each(['/locks/invoice/17', '/locks/invoice/', '/jobs/reports/daily'])(
+    'is told to encode the slash of POST %s',
+    (url) => {
+      expect(() => valuesOf('POST', url)).toThrow('a / in a name is written as %2F');
+    },
+  );
+
   it.each(['1m30s', '1h2m3.5s4ms'])('accepts the duration %s', (wait) => {
     expect(valuesOf('POST', `/locks/x?wait=${wait}`)).toMatchObject({ wait });
   });
