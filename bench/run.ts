@@ -81,6 +81,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     "the sidecar's CPU time for a permit, compared with a plain HTTP server (needs Linux)",
     () => import('./sidecar/cpu.ts'),
   ],
+  'idle-jobs': [
+    'the requests and CPU time of a `tryRun` that finds nothing due, in Node and through the sidecar, compared with the last release (needs Linux)',
+    () => import('./jobs/idle.ts'),
+  ],
   guard: ['the latency that the guard adds to a write', () => import('./guard/measure.ts')],
   start: [
     'load time, memory and connections of the built package',

@@ -51,11 +51,11 @@ export class Sidecar implements AsyncDisposable {
     return this.#child.pid;
   }
 
-  async send(method: string, path: string): Promise<void> {
+  async send(method: string, path: string, expectedStatus = 200): Promise<void> {
     const outgoing = request(this.url + path, { method, agent: this.#agent }).end();
     const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
     await once(response.resume(), 'end');
-    if (response.statusCode !== 200) {
+    if (response.statusCode !== expectedStatus) {
       throw new Error(`${method} ${path}: ${String(response.statusCode)}`);
     }
   }

@@ -191,14 +191,8 @@ test(
     const paused = await fixture().run('pause', 'busy', '--yes', '-o', 'json');
     expect(JSON.parse(paused.output)).toMatchObject({ result: 'paused', triggerPending: true });
 
-    // The effect of the advised command.
-    const [, name = '', key = ''] =
-      /kubectl annotate lease (\S+) (\S+)- /.exec(paused.errors) ?? [];
-    const { metadata, ...lease } = await fixture().mustLease(name);
-    const annotations = { ...metadata.annotations, [key]: undefined };
-    const { cluster, namespace } = fixture();
-    const edited = { ...lease, metadata: { ...metadata, annotations } };
-    await cluster.expect('PUT', leasePath(namespace, name), edited);
+    const command = /leasehold (trigger busy --withdraw)/.exec(paused.errors)?.[1] ?? '';
+    expect(await fixture().run(...command.split(' '), '--yes')).toMatchObject({ code: 0 });
     const again = await fixture().run('pause', 'busy', '--yes', '-o', 'json');
     expect(JSON.parse(again.output)).toMatchObject({ result: 'already', triggerPending: false });
 

@@ -45,3 +45,21 @@ it('a tick that the released version has repeated without success stays unfinish
   const described = cluster.start('current', 'describe', 'report', ...connection);
   await described.printed(new RegExp(`Unfinished ticks\\s+${tick.slice(0, 10)} \\S+ +failed`));
 });
+
+it('the released version keeps the queue of a job, and the checkout runs it', async () => {
+  await using cluster = await MixedCluster.begin('current');
+  const old = await cluster.join('released', 'old');
+  const daily = ticksOf({ every: undefined, cron: DAILY_CRON, timeZone: undefined });
+  const tick = new Date(daily.next(Date.UTC(2022, 0)) ?? NaN).toISOString();
+  await old.call('manage', 'report', 'resume');
+  await old.call('runTicks', 'report', '30m');
+
+  const flags = ['--tick', tick, '--queue', '--yes', '--kubeconfig', cluster.kubeconfig];
+  await cluster.start('current', 'trigger', 'report', ...flags).printed(/0\.15\.0 or later/);
+  await old.call('manage', 'report', 'trigger');
+  expect(await old.call('ticks', 1)).not.toContain(tick);
+
+  const current = await cluster.join('current', 'new');
+  await current.call('runTicks', 'report', '30m');
+  expect(await current.call('ticks', 1)).toEqual([tick]);
+});

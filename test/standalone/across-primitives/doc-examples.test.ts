@@ -179,7 +179,7 @@ test('replicas that start together repeat each unfinished tick once with the pro
   const block = codeBlockWith('docs/guides/scheduled-work.md', 'unfinishedTicks');
   for (const name of ['a', 'b', 'c']) {
     const process = cluster.process(name);
-    void run(block.replace(NIGHTLY, FREQUENT).replace(/^ *timeZone.*$/m, ''), process, {
+    void run(block.replace(NIGHTLY, FREQUENT), process, {
       isLeaseholdError,
       console: { error: (error: unknown) => errors.push(error) },
       writeReportOf: async ({ day, signal }: { day: Date; signal: AbortSignal }) => {

@@ -35,6 +35,7 @@ const CALLS: Record<string, Call> = {
   'job.pause': (client) => client.job('d', JOB).pause(),
   'job.resume': (client) => client.job('d', JOB).resume(),
   'job.trigger': (client) => client.job('d', JOB).trigger(),
+  'job.withdraw': (client) => client.job('d', JOB).withdraw(),
   'shards.run': (client) => client.shards('e', { count: 1 }).run(noop),
   'group.join': (client) => client.group('f').join(),
   'group.members': (client) => client.group('f').members(),

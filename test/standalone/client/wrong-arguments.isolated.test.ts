@@ -175,6 +175,7 @@ const TABLE: Record<Subject, Record<string, Row>> = {
     pause: ['fails'],
     resume: ['fails'],
     trigger: ['fails'],
+    withdraw: ['fails'],
   },
   shards: { ...STATUS, run: ['rejects', work], runAs: 'internal', stopped: 'internal' },
   group: {

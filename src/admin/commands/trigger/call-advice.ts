@@ -14,7 +14,7 @@ export function printCallAdvice(run: RepairRun, record: ScheduleRecord, need: st
   run.paragraph(
     cronJob === undefined
       ? `${need} If its scheduler calls only once per tick, start the program yourself. For a CronJob:`
-      : `${need} CronJob ${cronJob} calls only at its own schedule. To make a call:`,
+      : `${need} CronJob ${cronJob} calls only at its own schedule. To make a call, create a Job, each time with a new name:`,
   );
   const source = cronJob ?? 'NAME';
   const from = `--from=cronjob/${source}`;

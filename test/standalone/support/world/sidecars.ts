@@ -11,6 +11,8 @@ export interface SidecarResponse {
   readonly status: number;
   readonly code?: string;
   readonly fence?: string;
+  readonly tick?: string;
+  readonly tryNumber?: number;
   readonly heldFor?: number;
   readonly releaseRequested?: string | null;
 }

@@ -76,8 +76,8 @@ export const schedules: Rules = {
     section: 'docs/protocol/primitives.md#scheduled-work',
     without: 'A job that always fails is repeated until the next tick.',
     file: 'src/protocol/pending-run.ts',
-    find: 'tryNumber > Math.min(retries, plan.retries)',
-    replace: 'Math.min(retries, plan.retries) === 0',
+    find: 'tryNumber > allowed + (isCutShort ? MAX_EXTRA_TRIES : 0)',
+    replace: 'allowed === 0',
     shownBy: { scenario: 'jobs', seeds: [1, 40], breaks: ['tick-twice'] },
   },
   'done-is-retried': {
