@@ -6,6 +6,7 @@ import { builtins } from '../../util/builtins.ts';
 import { textOf } from '../../util/errors.ts';
 import { bodyOf, listen } from '../../cli-runtime/http.ts';
 import { AuthGate, isLinkFromOtherSite } from './gate.ts';
+import { PENDING_PATH, PendingResponses, type JsonResponse } from './pending-responses.ts';
 import type { Message } from '../shared/messages.ts';
 
 /**
@@ -77,6 +78,7 @@ export async function startWebServer(
 ): Promise<{ readonly address: string; readonly close: () => Promise<void> }> {
   const server = builtins.http.createServer();
   const gate = new AuthGate(await listen(server, port, '127.0.0.1'));
+  const pending = new PendingResponses();
   server.on('request', (request, response) => {
     const { url = '/', method, headers } = request;
     response.setHeaders(SECURITY_HEADERS);
@@ -87,9 +89,9 @@ export async function startWebServer(
       response.setHeader('set-cookie', gate.cookie(headers));
       sendRedirectPage(response);
     } else if (isOurs && gate.admits(headers)) {
-      respond(request, response, pathname, folder, handlers).catch((error: unknown) => {
+      respond(request, response, pathname, folder, handlers, pending).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
-        else sendJson(response, 400, { error: textOf(error) });
+        else sendJson(response, rejection(error));
       });
     } else if (isStart && method === 'GET' && isLinkFromOtherSite(headers)) {
       sendRedirectPage(response);
@@ -113,6 +115,7 @@ async function respond(
   path: string,
   folder: string,
   handlers: Handlers,
+  pending: PendingResponses,
 ): Promise<void> {
   const { method = '' } = request;
   const [file, type = ''] = (method === 'GET' && FILES[path]) || [];
@@ -129,11 +132,27 @@ async function respond(
     response.once('close', stop);
     return;
   }
+  if (method === 'GET' && path.startsWith(PENDING_PATH)) {
+    sendJson(response, pending.poll(path));
+    return;
+  }
   const text = method === 'POST' ? await bodyOf(request) : 'null';
   if (text === undefined) throw new Error('the request is too long');
-  const result = await handlers.handle({ method, path, body: JSON.parse(text) as unknown });
-  if (result === undefined) sendJson(response, 404, { error: 'there is no such page' });
-  else sendJson(response, 200, result);
+  const handled = handlers
+    .handle({ method, path, body: JSON.parse(text) as unknown })
+    .then(resultOf, rejection);
+  // The page sends this header of RFC 7240 with every request.
+  const canPoll = request.headers.prefer === 'respond-async';
+  sendJson(response, await (canPoll ? pending.defer(handled) : handled));
+}
+
+function resultOf(body: unknown): JsonResponse {
+  if (body === undefined) return { status: 404, body: { error: 'there is no such page' } };
+  return { status: 200, body };
+}
+
+function rejection(error: unknown): JsonResponse {
+  return { status: 400, body: { error: textOf(error) } };
 }
 
 function sendRedirectPage(response: ServerResponse): void {
@@ -141,7 +160,7 @@ function sendRedirectPage(response: ServerResponse): void {
   send(response, 200, HTML, REDIRECT_PAGE);
 }
 
-function sendJson(response: ServerResponse, status: number, body: unknown): void {
+function sendJson(response: ServerResponse, { status, body }: JsonResponse): void {
   send(response, status, 'application/json', JSON.stringify(body));
 }
 
