@@ -60,7 +60,8 @@ export async function previewAction(
       return { facts: [['holder', listed(names, MAX_NAMES)]], said, risk: SAFE };
     }
     case 'resign':
-      return { risk: { tone: 'good', text: 'Two processes cannot lead at once.' } };
+      // The request is harmless, but no assurance would hold for a leader that has just frozen.
+      return {};
     case 'delete-pod':
       return { risk: SAFE };
     case 'unreserve':

@@ -307,13 +307,6 @@ describe('the dialog for removing a malformed holder annotation', () => {
   });
 });
 
-it('the dialog for a resignation speaks of leaders, and not of a lock', async () => {
-  const action = actionOn('resign', { namespace: 'ns', lease: 'ingest' });
-  expect(await previewAction(action, snapshotOf([]), {} as Requests)).toEqual({
-    risk: { tone: 'good', text: 'Two processes cannot lead at once.' },
-  });
-});
-
 describe('the timeline', () => {
   it.each([
     ['a', 'elected again'],

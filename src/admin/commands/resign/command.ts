@@ -42,7 +42,10 @@ export function addResignCommand(program: Command): void {
     command,
     MANUAL,
     [
-      ['76', '--timeout: the leader has not resigned in time, or it leads again'],
+      [
+        '76',
+        'the leader has not resigned within --timeout, was replaced without resigning, or leads again',
+      ],
       ['81', 'nothing was changed: nobody leads, or somebody else does now'],
     ],
     async () => (await import('./run.ts')).runResign,

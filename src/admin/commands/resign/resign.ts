@@ -8,6 +8,7 @@ import {
   termOf,
   withResignRequest,
 } from '../../../protocol/election-lease.ts';
+import { lastTerm } from '../../../protocol/last-term.ts';
 import { LeaseholdError } from '../../../util/errors.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
 import { REQUEST_FIELD_MANAGER } from '../../../kube/lease/lease-api.ts';
@@ -37,7 +38,8 @@ export type ResignWriteResult =
 
 export type ResignationResult =
   | {
-      readonly kind: 'resigned';
+      /** `replaced`: the term has ended, but nothing shows that the leader has stopped its work. */
+      readonly kind: 'resigned' | 'replaced';
       /** The Lease with the next leader. Undefined if no successor appeared in time. */
       readonly lease: Lease | undefined;
     }
@@ -130,6 +132,7 @@ export async function awaitResignation(
   const until = clock.now() + times.timeout;
   let successorUntil: number | undefined;
   let renewed = false;
+  let kind: 'resigned' | 'replaced' | undefined;
   for (;;) {
     const read = await api.get(requested.metadata.name);
     const now = clock.now();
@@ -137,10 +140,11 @@ export async function awaitResignation(
       renewed = read.body.spec?.renewTime !== requested.spec?.renewTime;
     } else if (read.kind === 'done' || isMissing(read)) {
       const lease = read.kind === 'done' ? read.body : undefined;
+      kind ??= lease && !hasLeaderStopped(lease) ? 'replaced' : 'resigned';
       successorUntil ??= Math.min(until, now + times.settle);
       const leads = lease !== undefined && !isFree(lease);
       if (leads || now >= successorUntil) {
-        return { kind: 'resigned', lease: leads ? lease : undefined };
+        return { kind, lease: leads ? lease : undefined };
       }
     } else if (!isTemporary(read) || now >= until) {
       throw errorOf(read, `see who leads election ${requested.metadata.name} now`);
@@ -148,6 +152,13 @@ export async function awaitResignation(
     if (now >= until) return { kind: 'still-leads', renewed };
     await pause(clock, Math.min(POLL_INTERVAL_MS, Math.max(1, until - now)));
   }
+}
+
+/** Whether the last leader has released the Lease after its work, or is known to have exited. */
+function hasLeaderStopped(lease: Lease): boolean {
+  const reason = lastTerm(lease)?.reason;
+  // Other libraries store no reason. They empty the Lease when they release it, but not in a takeover.
+  return reason === undefined ? isFree(lease) : reason !== 'silent' && reason !== 'forced';
 }
 
 function rewrite(

@@ -1,6 +1,7 @@
 import { milliseconds } from '../../../util/duration.ts';
 import { isFree } from '../../../protocol/election-lease.ts';
 import { RESIGN_ANNOTATION, type Lease } from '../../../protocol/lease.ts';
+import { lastTerm } from '../../../protocol/last-term.ts';
 import { leaseName } from '../../../protocol/lease-name.ts';
 import { renewedAtServer } from '../../../protocol/session-lease.ts';
 import {
@@ -77,7 +78,8 @@ async function confirmAndResign(
     return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
   }
   const eventWritten = await run.note(term.lease, notice(term, flags));
-  if (!force) run.line('The leader was asked to resign; waiting until its work has ended.');
+  if (!force && !flags.dialog)
+    run.line('The leader was asked to resign; waiting until its work has ended.');
   const duration = (spec?.leaseDurationSeconds ?? 0) * 1_000;
   const awaited = await awaitResignation(run.casContext, term, asked.lease ?? term.lease, {
     timeout: timeout ?? Math.max(MIN_TIMEOUT_MS, duration),
@@ -96,7 +98,12 @@ async function confirmAndResign(
   }
   const leaderNow = leaderOf(awaited.lease);
   const leadsAgain = leaderNow === old;
-  const result = force && leadsAgain ? 'taken-back' : awaited.kind;
+  if (awaited.kind === 'replaced' && !force) {
+    await run.report({ result: awaited.kind, leaderNow, eventWritten });
+    run.printError(replacedText(old, awaited.lease));
+    return EXIT.timeout;
+  }
+  const result = force && leadsAgain ? 'taken-back' : 'resigned';
   await run.report({ result, leaderNow, eventWritten });
   if (force && leadsAgain) {
     run.printError(`${old} re-acquired the Lease at once, and leads election ${name} again`);
@@ -108,6 +115,16 @@ async function confirmAndResign(
       : `${old} no longer leads; ${leaderText(awaited.lease)}.`,
   );
   return 0;
+}
+
+function replacedText(old: string, lease: Lease | undefined): string {
+  const how =
+    lease && lastTerm(lease)?.reason === 'silent'
+      ? 'it stopped renewing, and its Lease expired'
+      : 'its Lease was taken from it';
+  if (leaderOf(lease) === old)
+    return `the leader ${old} did not resign: ${how}, but it leads again.`;
+  return `the leader ${old} did not resign: ${how}; ${leaderText(lease)}. If ${old} is only frozen or partitioned, it may still work as the leader: make sure that it has ended, or restart it.`;
 }
 
 function show(run: RepairRun, name: string, term: ShownTerm, flags: ResignFlags): void {
@@ -136,7 +153,7 @@ function warning(writer: string | undefined, flags: ResignFlags): string {
     return 'WARNING: the Lease is taken without notifying the leader, which may take it right back. If another candidate takes it, both may act as leader until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
   }
   const graceful =
-    'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended.';
+    'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended. A frozen or partitioned leader is replaced when its Lease expires, and may then still work.';
   if (writer === undefined || writer === FIELD_MANAGER) return graceful;
   return `${graceful} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
 }
