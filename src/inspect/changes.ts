@@ -295,7 +295,9 @@ export class ChangeTracker {
   #entryDetails(lock: LockFacts, entry: Entry): Details {
     const pod = podOfEntry(entry);
     const podLock = pod ? podLockView(pod) : null;
-    const process = pod?.name ?? this.#sessionOf(lock, entry)?.process ?? null;
+    const owner = this.#sessionOf(lock, entry);
+    // A reservation ends by the revocation of its session, which then names no process.
+    const process = pod?.name ?? owner?.process ?? owner?.reserved?.stored?.owner ?? null;
     const permits = entry.of === undefined ? null : entry.weight;
     const metadata = metadataOf(entry) ?? null;
     const { id: attempt, session, mode } = entry;

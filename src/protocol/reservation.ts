@@ -105,5 +105,7 @@ export function checkOwnerName(owner: string): void {
 
 /** Names the owner and the reason, such as `alice ("demo")`. */
 export function reservedByText({ owner, reason }: Pick<Reservation, 'owner' | 'reason'>): string {
-  return reason === null ? owner : `${owner} (${JSON.stringify(reason)})`;
+  if (reason === null) return owner;
+  // People read this, so only control characters stay escaped.
+  return `${owner} (${JSON.stringify(reason).replaceAll(/\\(["\\])/g, '$1')})`;
 }

@@ -24,6 +24,7 @@ import { clockText, numberText, spanText } from './times.ts';
 
 const MAX_INITIAL_PROBLEMS = 20;
 const MAX_SLOW_LOCKS = 2;
+const MAX_NAME_LENGTH = 64;
 const showsAll = signal(false);
 
 /** The "Needs attention" list, most severe problem first. */
@@ -148,6 +149,13 @@ function waitText(waiting: number): string {
   return waiting === 1 ? '1 waiting for' : `${numberText(waiting)} waiting for up to`;
 }
 
+/** Keeps both ends of a long name, because similar names often differ only at the end. */
+function shortened(name: string): string {
+  const characters = Array.from(name);
+  if (characters.length <= MAX_NAME_LENGTH) return name;
+  return `${characters.slice(0, 24).join('')}…${characters.slice(-12).join('')}`;
+}
+
 function ProblemLine({ problem, isFrozen }: { problem: Problem; isFrozen: boolean }) {
   const { tone, state, kind, namespace, since, sentence, affected, action, command } = problem;
   const subjects = subjectsOf(problem);
@@ -165,7 +173,9 @@ function ProblemLine({ problem, isFrozen }: { problem: Problem; isFrozen: boolea
         {subjects.map((one, index) => (
           <span key={keyOf(one)}>
             {index > 0 && ', '}
-            <a href={hashOf(one)}>{printable(one.name)}</a>
+            <a href={hashOf(one)} title={printable(one.name)}>
+              {printable(shortened(one.name))}
+            </a>
           </span>
         ))}
         <small>
@@ -173,7 +183,7 @@ function ProblemLine({ problem, isFrozen }: { problem: Problem; isFrozen: boolea
         </small>
       </div>
       <div class="why">
-        {printable(sentence)}
+        {printable(sentence.replaceAll(problem.name, () => shortened(problem.name)))}
         {problem.isPodProblem && (
           <small class="remedy">What to do: {printable(problem.remedy)}</small>
         )}

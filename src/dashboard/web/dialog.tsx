@@ -2,6 +2,7 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { textOf } from '../../util/errors.ts';
+import { isLimit } from '../../protocol/permits.ts';
 import { commandOf } from '../shared/command.ts';
 import {
   keyOf,
@@ -61,13 +62,23 @@ interface Field {
    * loaded.
    */
   readonly isNeededForPreview?: true;
+  /** Returns why the value is invalid. */
+  readonly check?: (value: string) => string | undefined;
 }
 
 /** The input field in the dialog of each action. Actions that need no input are omitted. */
 const FIELDS: Partial<Record<Repair, Field>> = {
   ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
   pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
-  resize: { name: 'permits', label: 'New number of permits', isNeededForPreview: true },
+  resize: {
+    name: 'permits',
+    label: 'New number of permits',
+    isNeededForPreview: true,
+    check: (value) =>
+      /^[0-9]+$/.test(value) && isLimit(Number(value))
+        ? undefined
+        : 'Enter a whole number from 0 to 1,000,000.',
+  },
 };
 
 /** The names of the dialog rows whose value is a timestamp. */
@@ -129,9 +140,12 @@ function RepairDialog({ first }: { first: Action }) {
             {field.label}
             <input
               value={values[field.name] ?? ''}
-              onInput={({ currentTarget }) => setValues({ [field.name]: currentTarget.value })}
+              onInput={({ currentTarget }) => {
+                currentTarget.setCustomValidity(field.check?.(currentTarget.value) ?? '');
+                setValues({ [field.name]: currentTarget.value });
+              }}
               {...(field.name === 'permits'
-                ? { inputMode: 'numeric', pattern: '[0-9]+', required: true }
+                ? { inputMode: 'numeric', required: true }
                 : { maxLength: 256 })}
               disabled={isBusy && question !== undefined}
               readOnly={!needsInput && field.isNeededForPreview}

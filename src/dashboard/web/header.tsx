@@ -1,7 +1,7 @@
 import { computed } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { focusFirstRow, openFirstRow } from './list.tsx';
+import { focusFirstRow, openFirstRow, showSearchResults } from './list.tsx';
 import { NOT_RESPONDING, RESTARTED } from './requests.ts';
 import {
   clock,
@@ -57,7 +57,7 @@ export function Header() {
         spellcheck={false}
         onInput={({ currentTarget }) => {
           query.value = currentTarget.value;
-          if (route.value) location.hash = '#/';
+          showSearchResults();
         }}
         onKeyDown={(event) => {
           if (event.isComposing) return;

@@ -82,8 +82,15 @@ const found = computed(() => {
 const isFocusRequested = signal(false);
 
 export function focusFirstRow(): void {
-  if (route.value) location.hash = '#/';
+  showSearchResults();
   isFocusRequested.value = true;
+}
+
+/** Shows the list for a search. The kind that was selected earlier is out of sight on other pages, so it is dropped. */
+export function showSearchResults(): void {
+  if (!route.value) return;
+  selectedKind.value = undefined;
+  location.hash = '#/';
 }
 
 export async function openFirstRow(): Promise<void> {
@@ -96,7 +103,7 @@ export async function openFirstRow(): Promise<void> {
     if (query.value.trim() !== wanted || location.hash !== hash) return;
     served.value = result;
   }
-  const [first] = found.value;
+  const first = found.value[0] ?? matching.value[0];
   if (first) location.hash = hashOf(first);
 }
 
