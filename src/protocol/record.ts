@@ -1,8 +1,15 @@
 import { unlessThrown } from '../util/errors.ts';
 import { parseEntry, type Entry } from './entry.ts';
 import { foreignLease } from './foreign-lease.ts';
-import { PERMITS_ANNOTATION, ROLE_LABEL, versionOf, type Lease } from './lease.ts';
-import { parseResizing, type PermitsOverride } from './permits.ts';
+import {
+  LOCK_PAUSE_ANNOTATION,
+  PERMITS_ANNOTATION,
+  ROLE_LABEL,
+  versionOf,
+  type Lease,
+} from './lease.ts';
+import { parseLockPause, type LockPause } from './lock-pause.ts';
+import { isLockPaused, parseResizing, type PermitsOverride } from './permits.ts';
 import { isTerminating } from './terminating.ts';
 
 export const HOLDER_PREFIX = 'holder.leasehold.dev/';
@@ -32,6 +39,8 @@ export interface LockRecord {
    * An override of the semaphore's number of permits. A Lease with an override is kept even without holders or waiters.
    */
   readonly resized: PermitsOverride | undefined;
+  /** Set if the lock is paused, and the pause has stored its details. */
+  readonly pause?: LockPause;
   /** Set if another controller has added a finalizer. Such a record is emptied, and never deleted. */
   readonly hasFinalizers?: true;
   /** Set if the Lease is being deleted. Nothing is granted on such a record. */
@@ -56,6 +65,9 @@ export function parseRecord(lease: Lease): LockRecord {
     const reason = annotations[RELEASE_PREFIX + id];
     return reason === undefined ? [] : [[id, reason] as const];
   });
+  const resized = parseResizing(annotations[PERMITS_ANNOTATION] ?? '');
+  // An older version leaves the details behind when it ends a pause.
+  const pause = isLockPaused(resized) && parseLockPause(annotations[LOCK_PAUSE_ANNOTATION] ?? '');
   holders.sort(byId);
   queue.sort(byQueueOrder);
   return {
@@ -66,7 +78,8 @@ export function parseRecord(lease: Lease): LockRecord {
     queue,
     unreadableHolders,
     unreadableQueue,
-    resized: parseResizing(annotations[PERMITS_ANNOTATION] ?? ''),
+    resized,
+    ...(pause ? { pause } : {}),
     ...(lease.metadata.finalizers?.length ? { hasFinalizers: true } : {}),
     ...(isTerminating(lease) ? { isTerminating: true } : {}),
     releaseRequests: new Map(requests),

@@ -22,6 +22,21 @@ export function holdersText(view: LockView): string {
   return others.length === 0 ? first : `${first} +${String(others.length)}`;
 }
 
+/**
+ * Says how many permits the programs of a semaphore are configured with.
+ *
+ * @param stated - the number to which a resize applies
+ * @param numbers - those of the holders and waiters, which differ during a rollout
+ */
+export function configuredText(
+  stated: number,
+  numbers: readonly (number | null | undefined)[],
+): string {
+  const others = [...new Set(numbers.flatMap((one) => one ?? []))].filter((one) => one !== stated);
+  if (others.length === 0) return `its programs are configured with ${String(stated)}`;
+  return `the resize applies to programs configured with ${String(stated)}, and others are configured with ${others.toSorted((a, b) => a - b).join(' or ')}`;
+}
+
 /** Names the Pod, the reservation's owner or the session of a holder or waiter. */
 export function ownerText(view: HolderFields, lockNamespace: string): string {
   return holderName(holderOf(view), 'table', lockNamespace);

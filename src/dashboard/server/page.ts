@@ -7,7 +7,7 @@ import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, View } from '../../inspect/views.ts';
-import { needsAttention } from '../../diagnosis/problem.ts';
+import { causeText, needsAttention } from '../../diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../inspect/diagnosis.ts';
 import { advice } from '../../admin/output/advice.ts';
 import { describePodCommand } from '../../admin/output/pod-advice.ts';
@@ -15,6 +15,7 @@ import { actionsOf, breakDeadlock } from './actions.ts';
 import {
   FIRST_QUEUE_PAGE,
   QUEUE_PAGE_SIZE,
+  sentenceOf,
   type Page,
   type Row,
   type Subject,
@@ -47,6 +48,7 @@ export function pageOf(
   const others = view
     ? actionsOf(view).filter(({ repair }) => !deadlockAction || repair !== 'delete-pod')
     : [];
+  const problems = facts && view ? diagnosis.of(facts) : [];
   const waiters = waitersOf(view, snapshot);
   const changes = history.map((change) => withWholeWait(change, snapshot));
   const shards = subject.kind === 'shards' ? shardOwners(snapshot, subject) : [];
@@ -55,12 +57,13 @@ export function pageOf(
     subject: view ? subjectOf(view) : subject,
     view: withoutWaitingPods(view),
     status: { state, tone },
+    notice: noticeOf(problems, snapshot.at),
     locks: locksOf(view, snapshot),
     restarts: Object.fromEntries(restarts ?? []),
     spans: spansOf(changes, view),
     waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
     queue: queuePage(waiters, query),
-    advice: facts && view ? advice(view, forTerminal(diagnosis.of(facts)), snapshot.at) : [],
+    advice: view ? advice(view, forTerminal(problems), snapshot.at) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
     shards,
@@ -68,6 +71,12 @@ export function pageOf(
     ...(subject.kind === 'pod' && { advice: [{ command: describePodCommand(subject) }] }),
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
+}
+
+/** The state beside the title would otherwise be a warning without a reason. */
+function noticeOf(problems: readonly LeaseProblem[], at: number): Page['notice'] {
+  const problem = problems.find(({ kind }) => kind === 'lock-paused' || kind === 'failing');
+  return problem && sentenceOf(causeText(problem, at));
 }
 
 /** The top of the page has the first problem with its remedy. It is repeated only if there is a command to copy. */

@@ -1,7 +1,11 @@
 import { listed } from '../../cli-runtime/output/text.ts';
 import { openFailures } from '../../diagnosis/job-timing.ts';
 import type { ScheduleProblem } from '../../diagnosis/jobs.ts';
-import { isOfDeadHolder, type LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
+import {
+  isOfDeadHolder,
+  type LockProblem,
+  type LockProblemKind,
+} from '../../diagnosis/locks/lock-problem.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { Facts, LockFacts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -78,7 +82,10 @@ function hasRecovered(problem: Problem, facts: Facts | undefined, diagnosis: Dia
 }
 
 /** What shows that a problem of a lock has ended. */
-const LOCK_EVIDENCE: ByKind<LockProblemKind, 'absence' | 'release' | 'grant' | 'limit'> = {
+const LOCK_EVIDENCE: ByKind<
+  LockProblemKind,
+  'absence' | 'release' | 'grant' | 'progress' | 'limit'
+> = {
   'session-silent': 'absence',
   'session-overdue': 'absence',
   'session-restarted': 'absence',
@@ -90,7 +97,7 @@ const LOCK_EVIDENCE: ByKind<LockProblemKind, 'absence' | 'release' | 'grant' | '
   'holder-edited': 'absence',
   'waiter-unreadable': 'absence',
   'waiter-ended': 'absence',
-  'lock-paused': 'absence',
+  'lock-paused': 'progress',
   'lock-terminating': 'absence',
   'left-behind': 'absence',
   'held-long': 'release',
@@ -101,16 +108,19 @@ const LOCK_EVIDENCE: ByKind<LockProblemKind, 'absence' | 'release' | 'grant' | '
 };
 
 function hasLockRecovered(
-  { isPodProblem }: Problem,
+  { isPodProblem, since }: Problem,
   origin: ProblemOrigin,
   facts: LockFacts,
   diagnosis: Diagnosis,
 ): boolean {
-  const { holders, queue, resized } = facts;
+  const { holders, queue, resized, grantedAt } = facts;
   const holds = holders.some(({ id }) => id === origin.attempt);
-  if (origin.kind === 'paused') return !isLockPaused(resized);
-  if (isPodProblem) return !holds || isPodWorking(diagnosis.snapshot.view(facts), origin);
   const problems = diagnosis.ofLock(facts);
+  if (problems.some(isOfLimit)) return false;
+  const hasProgressed =
+    !isLockPaused(resized) && (queue.length === 0 || (grantedAt ?? 0) > (since ?? 0));
+  if (origin.kind === 'paused') return hasProgressed;
+  if (isPodProblem) return !holds || isPodWorking(diagnosis.snapshot.view(facts), origin);
   const persists = problems.some(
     (one) => one.kind === origin.kind || (isOfDeadHolder(one) && one.entry?.id === origin.attempt),
   );
@@ -119,6 +129,8 @@ function hasLockRecovered(
       return !holds;
     case 'grant':
       return holds;
+    case 'progress':
+      return hasProgressed;
     case 'limit': {
       const entry = [...holders, ...queue].find(({ id }) => id === origin.attempt);
       return !persists && (!entry || resized?.stated === entry.of);
@@ -126,6 +138,11 @@ function hasLockRecovered(
     case 'absence':
       return !persists;
   }
+}
+
+/** Such a problem blocks waiters from its start, although it may need attention only later. */
+function isOfLimit({ kind }: LockProblem): boolean {
+  return kind === 'lower-limit' || kind === 'too-few-permits';
 }
 
 /** Some problems of a holding Pod are reported only while others wait, so their absence alone proves nothing. */

@@ -247,6 +247,8 @@ export interface Page {
   readonly view?: View | undefined;
   /** The state beside the title. The object may have no row in the list, or may not exist. */
   readonly status: Pick<Row, 'state' | 'tone'>;
+  /** Explains a state that does not need attention yet, and so is not among the problems. */
+  readonly notice?: string | undefined;
   /** For a process, the locks that it holds or waits for. */
   readonly locks: readonly Subject[];
   /** The lock details and the unlock command. Set only for a locked Terraform or OpenTofu state. */
@@ -437,6 +439,8 @@ export function nameInLock(party: HolderFields, namespace: string): string {
 }
 
 export function permitsInUse({ held, limit }: { held: number; limit: number }): string {
+  if (held > limit)
+    return `${String(held)} permits are in use, ${String(held - limit)} over the limit of ${String(limit)}`;
   const verb = held === 1 || limit === 1 ? 'is' : 'are';
   return `${String(held)} of ${counted(limit, 'permit')} ${verb} in use`;
 }

@@ -8,7 +8,7 @@ import { stateInView } from '../../diagnosis/holder/state.ts';
 import { editText } from '../../protocol/edited-reservation.ts';
 import { parseTimestamp, permitsInUse, type Page } from '../shared/messages.ts';
 import { cmd, commandText } from '../../cli-runtime/output/command-line.ts';
-import { metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
+import { configuredText, metadataText, podHoldText } from '../../cli-runtime/output/holder-text.ts';
 import { counted, durationText } from '../../cli-runtime/output/text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
@@ -36,6 +36,7 @@ export function LockSection({
   const { holders, permits, probableHolders, paused } = view;
   // A lock server truncates the list of holders, so use the total that it reports.
   const { holding = holders.length } = view;
+  const numbers = [...holders, ...view.queue].map(({ statedPermits }) => statedPermits);
   return (
     <>
       <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
@@ -43,7 +44,7 @@ export function LockSection({
         {permits && !paused && (
           <p>
             {permitsInUse(permits)}
-            {permits.resized && `; its clients are configured with ${String(permits.stated)}`}.
+            {permits.resized && `; ${configuredText(permits.stated, numbers)}`}.
           </p>
         )}
         {holders.slice(0, MAX_HOLDERS).map((holder) => (

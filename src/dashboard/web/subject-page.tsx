@@ -97,7 +97,9 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
     );
   }
 
-  const problem = reported && !isOutdated(reported, page) ? reported : undefined;
+  const current = reported && !isOutdated(reported, page) ? reported : undefined;
+  // An earlier problem that is resolved must not hide the present state.
+  const problem = current?.tone === 'good' && page.notice ? undefined : current;
   const deadlocked = page.deadlock && ({ state: 'deadlock', tone: 'bad' } as const);
   const { state, tone } = problem ?? deadlocked ?? row ?? page.status;
   const { kind, namespace, lease } = page.subject;
@@ -119,6 +121,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
       </p>
       <StatusBanner problem={problem} next={next} namespace={namespace} />
+      {!problem && page.notice && <p class="trouble">{printable(page.notice)}</p>}
       {further
         .filter((one) => one.tone !== 'good')
         .map((one) => (

@@ -22,6 +22,7 @@ export interface ObservedLock extends Pick<
   | 'unreadableHolders'
   | 'unreadableQueue'
   | 'resized'
+  | 'pause'
   | 'hasFinalizers'
   | 'isTerminating'
   | 'releaseRequests'

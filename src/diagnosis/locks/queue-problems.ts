@@ -77,10 +77,10 @@ export function queueProblem(lock: ObservedLock, now: number): LockProblem | und
 }
 
 function paused(lock: ObservedLock): Omit<LockProblem, 'severity'> {
-  const { name, lease, namespace } = lock;
+  const { name, lease, namespace, pause } = lock;
   return {
     kind: 'lock-paused',
-    cause: `lock ${name} is paused, and ${waitingText(lock)}`,
+    cause: `lock ${name} is paused${pause?.by ? ` (by ${pause.by})` : ''}, and ${waitingText(lock)}`,
     remedy: [
       {
         text: 'to resume the lock',

@@ -1,7 +1,14 @@
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { annotationPath, set, test } from '../../protocol/json-patch.ts';
-import { annotated, microTime, PERMITS_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import {
+  annotated,
+  LOCK_PAUSE_ANNOTATION,
+  microTime,
+  PERMITS_ANNOTATION,
+  type Lease,
+} from '../../protocol/lease.ts';
+import { formatLockPause } from '../../protocol/lock-pause.ts';
 import { limitFor } from '../../protocol/mode.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
 import {
@@ -104,7 +111,20 @@ export async function findLockToPause(
   return snapshotOf(named, record, stated ?? (isInUse ? earlier : numbers[0]) ?? earlier ?? 1);
 }
 
-export function snapshotOf(
+/** Returns the resize that ends the pause of a lock, so that it has the same limit as before the pause. */
+export function resumptionOf(
+  name: string,
+  record: LockRecord,
+): { readonly snapshot: SemaphoreSnapshot; readonly permits: number } {
+  // Meanwhile, programs may have begun to use the name for a lock of another mode.
+  const replaced = otherModeIn(record) ? undefined : record.pause?.replaced;
+  const stated = replaced?.stated ?? entriesOf(record)[0]?.of ?? record.resized?.stated ?? 1;
+  const snapshot = snapshotOf(leaseName(name), record, stated);
+  const permits = isLockPaused(record.resized) ? (replaced?.limit ?? stated) : snapshot.limit;
+  return { snapshot, permits };
+}
+
+function snapshotOf(
   name: LeaseName,
   record: LockRecord | undefined,
   stated: number,
@@ -119,11 +139,13 @@ export function snapshotOf(
  * Sends one PUT, CREATE or DELETE, or nothing if the limit is already correct. After a conflict, it sends a PATCH.
  *
  * @param permits - from 0, which blocks all waiters, to 1,000,000; the declared number undoes the resize
+ * @param by - the user, whose name a pause stores
  */
 export async function resize(
   casContext: CasContext,
   snapshot: SemaphoreSnapshot,
   permits: number,
+  by?: string,
 ): Promise<ResizeResult> {
   if (!isLimit(permits)) throw outOfRange('the number of permits', 0, permits);
   const { name, stated } = snapshot;
@@ -137,18 +159,45 @@ export async function resize(
       if (!inDoubt) return { result: { kind: 'already' } };
       return { result: outcomeOf(snapshot.record, lease, false) };
     }
-    if (!isSameResizing(record?.resized, snapshot.record?.resized)) {
+    if (!hasSameOverride(record, snapshot.record)) {
       return { result: { kind: 'changed', resized: record?.resized } };
     }
     writes += 1;
     const isBusy = writes > 1 && record && entriesOf(record).length > 0;
+    const changes = annotationsFor(wanted, record, casContext.clock.wall(), by);
     return {
       write: () =>
-        isBusy ? patch(casContext, record, wanted) : write(casContext, name, record, wanted),
+        isBusy
+          ? patch(casContext, record, changes)
+          : write(casContext, name, record, wanted, changes),
       done: (response) =>
         outcomeOf(record, shouldDelete(record, wanted) ? undefined : response, true),
     };
   });
+}
+
+function hasSameOverride(a: LockRecord | undefined, b: LockRecord | undefined): boolean {
+  return (
+    isSameResizing(a?.resized, b?.resized) && isSameResizing(a?.pause?.replaced, b?.pause?.replaced)
+  );
+}
+
+/** The new values of annotations. Undefined removes one. */
+type Changes = Readonly<Record<string, string | undefined>>;
+
+function annotationsFor(
+  wanted: PermitsOverride | undefined,
+  record: LockRecord | undefined,
+  since: number,
+  by: string | undefined,
+): Changes {
+  const replaced = isLockPaused(record?.resized) ? undefined : record?.resized;
+  // A second pause must not forget what the first one has replaced.
+  const pause = isLockPaused(wanted) ? (record?.pause ?? { since, by, replaced }) : undefined;
+  return {
+    [PERMITS_ANNOTATION]: wanted && formatResizing(wanted),
+    [LOCK_PAUSE_ANNOTATION]: pause && formatLockPause(pause),
+  };
 }
 
 /** Whether `permits` is already the effective limit for programs that declare `stated` permits. */
@@ -171,34 +220,35 @@ function write(
   name: LeaseName,
   record: LockRecord | undefined,
   wanted: PermitsOverride | undefined,
+  changes: Changes,
 ) {
   const { api, clock } = casContext;
   const limits = { fieldManager: RESIZE_FIELD_MANAGER };
-  const permits = { [PERMITS_ANNOTATION]: wanted && formatResizing(wanted) };
   if (!record) {
     const metadata = newMetadata('lock', name, api.namespace);
     const lease = { metadata, spec: lockSpec('', microTime(clock.wall())) };
-    return api.create(annotated(lease, permits), limits);
+    return api.create(annotated(lease, changes), limits);
   }
   if (shouldDelete(record, wanted)) {
     return writeRecord(casContext, record, { action: 'delete' }, RESIZE_FIELD_MANAGER).then(
       ({ outcome }) => outcome,
     );
   }
-  return api.replace(annotated(record.lease, permits), limits);
+  return api.replace(annotated(record.lease, changes), limits);
 }
 
 /** Conflicts only with another resize. On a busy semaphore, a compare-and-swap may never find a gap. */
 async function patch(
   { api }: CasContext,
   { uid, lease }: LockRecord,
-  wanted: PermitsOverride | undefined,
+  changes: Changes,
 ): Promise<LeaseOutcome> {
-  const path = annotationPath(PERMITS_ANNOTATION);
   const operations = [
     test('/metadata/uid', uid),
-    test(path, lease.metadata.annotations?.[PERMITS_ANNOTATION]),
-    set(path, wanted && formatResizing(wanted)),
+    ...Object.entries(changes).flatMap(([key, value]) => {
+      const [path, before] = [annotationPath(key), lease.metadata.annotations?.[key]];
+      return value === before ? [test(path, before)] : [test(path, before), set(path, value)];
+    }),
   ];
   const outcome = await api.jsonPatch(lease.metadata.name, operations, {
     fieldManager: RESIZE_FIELD_MANAGER,
@@ -228,10 +278,15 @@ function outcomeOf(
   return { kind: 'resized', lease, created: !before, deleted: !now, confirmed };
 }
 
-function checkIsSemaphore(record: LockRecord, name: string): void {
+/** Returns an entry that shows that the lock is not used as a semaphore. */
+function otherModeIn(record: LockRecord): Entry | undefined {
   const entries = entriesOf(record).filter(({ version }) => version <= FORMAT_VERSION);
-  const [other] = entries;
-  if (other && !entries.some(({ mode }) => mode === 'permit')) {
+  return entries.some(({ mode }) => mode === 'permit') ? undefined : entries[0];
+}
+
+function checkIsSemaphore(record: LockRecord, name: string): void {
+  const other = otherModeIn(record);
+  if (other) {
     const user = podOfEntry(other) ? 'a Pod' : 'a process';
     const hint = isLockPaused(record.resized) ? '; to end its pause, use leasehold resume' : '';
     throw new LeaseholdError(

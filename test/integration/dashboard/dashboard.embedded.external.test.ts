@@ -14,6 +14,7 @@ import {
 } from '../../../src/dashboard/server/serve-dashboard.ts';
 import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
 import { setInvocation } from '../../../src/cli-runtime/output/command-line.ts';
+import { takenOver } from '../../../src/protocol/election-lease.ts';
 import { TIMING_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { Program } from '../../../harness/process/program.ts';
@@ -616,6 +617,89 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.locator('.title').getByText('held').waitFor();
     await press('Change permits', '4');
     expect((await next).valid).toBe(true);
+    const resized = page.getByText(
+      '2 of 4 permits are in use; the resize applies to programs configured with 1, and others are configured with 4.',
+    );
+    await resized.waitFor();
+    await press('Change permits', '0');
+    await page
+      .locator('.trouble')
+      .getByText(/is paused \(by .+\), and nobody is waiting/)
+      .waitFor();
+    await press('Resume');
+    await resized.waitFor();
+  });
+
+  it('lets the user correct a number of permits that is out of range', async () => {
+    await (await client('first')).semaphore('gpus', { permits: 1 }).acquire();
+    await open('gpus');
+    await page.getByRole('button', { name: 'Change permits' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('textbox').fill('2000000');
+    await dialog.getByRole('button', { name: 'Continue' }).click();
+    expect(await page.evaluate(`document.querySelector('dialog input').validationMessage`)).toBe(
+      'Enter a whole number from 0 to 1,000,000.',
+    );
+    await dialog.getByRole('textbox').fill('2');
+    await dialog.getByRole('button', { name: 'Continue' }).click();
+    await dialog.getByText('1 now, 2 after this change').waitFor();
+  });
+
+  it('stays usable while more actions wait than a browser has connections, and then shows the result', async () => {
+    const names = Array.from({ length: 7 }, (_, number) => `leader-${String(number)}`);
+    const times = { acquireTime: minutesAgo(0), renewTime: minutesAgo(0) };
+    const spec = { holderIdentity: 'frozen', leaseDurationSeconds: 3_600, ...times };
+    const dialog = page.getByRole('dialog');
+    for (const name of names) {
+      await page.keyboard.press('Escape');
+      await send('POST', LEASES, { metadata: { name }, spec });
+      await open(name);
+      await page.getByRole('button', { name: 'Request resignation' }).click();
+      await dialog.getByText('A frozen or partitioned leader').waitFor();
+      await dialog.getByRole('button', { name: 'Request resignation' }).click();
+      await dialog.getByText('The action goes on if you close this dialog.').waitFor();
+    }
+    const other = await page.context().newPage();
+    await other.goto(page.url());
+    await other.getByText('resignation requested').waitFor();
+    await other.close();
+    const { transport } = await openCluster({ kubeconfig: folder('kubeconfig') });
+    onTestFinished(() => transport.close());
+    const api = leaseApi(transport, 'default', 60_000);
+    for (const name of names) {
+      const read = await api.get(name);
+      if (read.kind === 'done')
+        await api.replace(takenOver(read.body, 'next', 3_600, minutesAgo(0)));
+    }
+    await dialog.getByText('Not done').waitFor();
+    await dialog.getByText(/frozen did not resign: .* Lease expired; next leads now/i).waitFor();
+  });
+
+  it('finds a lock from the page of a job, although only jobs were selected in the list', async () => {
+    await (await client('second')).lock('invoices').acquire();
+    await startJob('report');
+    await page.getByRole('link', { name: '← All' }).click();
+    await page.getByRole('searchbox').fill('');
+    await page.getByRole('button', { name: 'Jobs 1' }).click();
+    await page.getByRole('link', { name: 'report', exact: true }).click();
+    await page.locator('h1:focus').waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('invoices');
+    await page.getByRole('link', { name: 'invoices', exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Jobs 0' }).click();
+    await page.getByRole('searchbox').press('Enter');
+    await page.getByRole('heading', { name: 'invoices', level: 1 }).waitFor();
+  });
+
+  it('shortens a long name in the list of problems, so that a problem fits a narrow window', async () => {
+    await page.setViewportSize({ width: 400, height: 600 });
+    const name = `customer-${'n'.repeat(185)}-1234`;
+    const entry = await hangingPod('billing');
+    await writeLock(name, { 'holder.billing': entry(0) });
+    await send('DELETE', `${LEASES}/billing-0abilling`);
+    const problem = page.locator('.troubles li');
+    await problem.getByRole('link', { name: /^customer-n+…n+-1234$/ }).waitFor();
+    expect((await problem.boundingBox())?.height).toBeLessThan(300);
   });
 
   it('says that the dashboard was restarted, and recovers when its new address is opened', async () => {

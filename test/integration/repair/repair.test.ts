@@ -242,6 +242,12 @@ describe('leasehold resize', () => {
     await leasehold.close();
     const { metadata } = await fixture().mustLease('gpu');
     expect(metadata.annotations).toEqual({ 'leasehold.dev/permits': 'limit=3 stated=2' });
+
+    const paused = await fixture().run('resize', 'gpu', '--permits', '0', '--yes');
+    expect(paused.output).toContain(`To end the pause: leasehold resume gpu -n ${namespace}`);
+    const resumed = await fixture().run('resume', 'gpu', '--yes');
+    expect(resumed.output).toMatch(/permits +0 now, 3 after this change\n.*\n +held +none\n/);
+    expect((await fixture().mustLease('gpu')).metadata.annotations).toEqual(metadata.annotations);
   });
 
   test('pauses an unused lock, and `resume` admits its waiter and leaves no Lease', async () => {

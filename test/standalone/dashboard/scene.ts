@@ -154,15 +154,15 @@ export class Scene {
   }
 
   /** Does what `leasehold reserve` does, with its default TTL. */
-  async reserve(lock: string, owner: string): Promise<void> {
+  async reserve(lock: string, owner: string, reason?: string): Promise<void> {
     const { requests, deps } = this.#connect(owner);
     const settings = {
       namespace: 'default',
-      identity: reservationIdentity(owner, undefined),
+      identity: reservationIdentity(owner, reason),
       ttl: 300,
     };
     const client = new ClientCore(requests, deps, settings, () => undefined);
-    await reserve(client.context, { name: leaseName(lock), owner });
+    await reserve(client.context, { name: leaseName(lock), owner, reason });
     await client.shutdown.close('call');
   }
 

@@ -3,11 +3,13 @@ import { commandOf } from '../../../src/dashboard/shared/command.ts';
 import type { Action, Repair, SubjectId } from '../../../src/dashboard/shared/messages.ts';
 import { noResponse, type Refused } from '../../../src/kube/outcome.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { must } from '../support/world/helpers.ts';
 import { LEASES, Scene } from './scene.ts';
 
 const LOCK = { kind: 'lock', namespace: 'default', lease: 'x' } as const;
 const JOB = { ...LOCK, kind: 'job' } as const;
+const ELECTION = { ...LOCK, kind: 'election' } as const;
 const FORBIDDEN: Refused = {
   kind: 'refused',
   status: 403,
@@ -143,6 +145,53 @@ describe('a paused lock', () => {
     expect(parseRecord(scene.lease('x')).holders).toHaveLength(2);
   });
 
+  /** One holder states 1 permit, and five calls state 4. */
+  async function throttle(): Promise<void> {
+    await start(scene.app('old').leasehold.semaphore('x', { permits: 1 }).acquire());
+    for (const name of 'abcde')
+      await start(scene.app(name).leasehold.semaphore('x', { permits: 4 }).acquire());
+    await scene.open();
+  }
+
+  async function resizeAndPause(): Promise<void> {
+    await scene.press(await button(LOCK, 'resize'), '4');
+    await scene.press(await button(LOCK, 'resize'), '0');
+    await scene.advance('1m');
+    expect(scene.problems).toMatchObject([{ state: 'paused' }]);
+  }
+
+  it('gets back the limit that it had before the pause', async () => {
+    await throttle();
+    await resizeAndPause();
+    await scene.press(scene.problems[0]?.action);
+    expect((await scene.page(LOCK)).view).toMatchObject({ permits: { held: 4, limit: 4 } });
+    expect(scene.states).not.toContain('resolved');
+    await start(scene.stopPod('a'));
+    expect(scene.problems).toMatchObject([
+      { state: 'resolved', sentence: '4 of 4 permits are in use.' },
+    ]);
+  });
+
+  it('is not resolved while a lower limit still blocks its waiters', async () => {
+    await throttle();
+    await resizeAndPause();
+    await scene.press(await button(LOCK, 'resize'), '1');
+    await scene.advance('1m');
+    expect((await scene.page(LOCK)).view).toMatchObject({ permits: { held: 4, limit: 1 } });
+    expect(scene.states).not.toContain('resolved');
+  });
+
+  it('without waiters says who has paused it', async () => {
+    await start(scene.app('a').leasehold.semaphore('x', { permits: 2 }).acquire());
+    await scene.open();
+    await scene.press(await button(LOCK, 'resize'), '0');
+    expect((await scene.page(LOCK)).notice).toBe(
+      'Lock x is paused (by on-call), and nobody is waiting.',
+    );
+    await scene.press(await button(LOCK, 'resume'));
+    expect((await scene.page(LOCK)).notice).toBeUndefined();
+  });
+
   it('has a Resume button while it is held and after its release, and keeps its status()', async () => {
     const lock = scene.app('a').leasehold.lock('x');
     const held = await scene.time.settled(lock.acquire());
@@ -176,7 +225,53 @@ it('a waiter is not blamed in the moment after its lock was resumed', async () =
   expect([...scene.states]).toEqual(['paused', 'resolved']);
 });
 
+describe('a request to resign', () => {
+  async function elect() {
+    const [a, b] = [scene.app('a'), scene.app('b')];
+    for (const { leasehold } of [a, b])
+      await start(leasehold.election('x').run(({ signal }) => untilAborted(signal)));
+    await scene.open();
+    return a;
+  }
+
+  it('is done once the leader has handed over', async () => {
+    await elect();
+    const { isDone, said } = await (await scene.begin(await button(ELECTION, 'resign')))();
+    expect([isDone, said.at(-1)]).toEqual([
+      true,
+      expect.stringMatching(/^a_\w+ no longer leads; b_/),
+    ]);
+  });
+
+  it('is not done if a frozen leader is replaced, and warns that it may still work', async () => {
+    (await elect()).host.pause();
+    await scene.advance('5s');
+    const { isDone, isUnknown, said } = await (
+      await scene.begin(await button(ELECTION, 'resign'))
+    )();
+    expect([isDone, isUnknown]).toEqual([false, false]);
+    expect(said.at(-1)).toMatch(
+      /a_\w+ did not resign: .* Lease expired; b_\w+ leads now.* may still work/,
+    );
+  });
+});
+
 describe('a reservation', () => {
+  it('shows the quotes in its reason as they were typed, but no control character', async () => {
+    await start(scene.reserve('x', 'alice', 'demo "q" C:\\new\n'));
+    await start(scene.app('b').leasehold.lock('x').acquire());
+    await scene.advance('6m');
+    await scene.open();
+    expect(scene.problems[0]?.sentence).toContain(String.raw`alice ("demo "q" C:\new\n")`);
+  });
+
+  it('keeps the name of its owner in the timeline after its end', async () => {
+    await start(scene.reserve('x', 'alice'));
+    await scene.open();
+    await scene.press(await button(LOCK, 'unreserve'));
+    expect((await scene.page(LOCK)).spans).toMatchObject([{ who: 'alice', ending: 'released' }]);
+  });
+
   it('is listed once it has blocked a waiter for five minutes, whatever its TTL', async () => {
     await start(scene.reserve('x', 'alice'));
     await scene.advance('10m');

@@ -1,9 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { NAME_ANNOTATION, PERMITS_ANNOTATION } from '../../../src/protocol/lease.ts';
-import { QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 import {
+  LOCK_PAUSE_ANNOTATION,
+  NAME_ANNOTATION,
+  PERMITS_ANNOTATION,
+} from '../../../src/protocol/lease.ts';
+import { parseRecord, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
+import {
+  findLockToPause,
   findSemaphore,
   resize,
+  resumptionOf,
   type SemaphoreSnapshot,
 } from '../../../src/primitives/lock/resize.ts';
 import type { Held } from '../../../src/primitives/hold/held.ts';
@@ -48,10 +54,92 @@ class World extends AnyWorld {
     return this.resize(await this.snapshot(stated), permits);
   }
 
+  async pause(stated?: number) {
+    return this.resize(await this.time.settled(findLockToPause(this.casContext, 'gpu', stated)), 0);
+  }
+
+  /** Reads the semaphore as `leasehold resume` does, and returns the function that confirms it. */
+  beginResume() {
+    const { snapshot, permits } = resumptionOf('gpu', parseRecord(peek(this, 'gpu')));
+    return () => this.resize(snapshot, permits);
+  }
+
   get annotation(): string | undefined {
     return peek(this, 'gpu').metadata.annotations?.[PERMITS_ANNOTATION];
   }
 }
+
+describe('resuming a semaphore', () => {
+  it.each([1, 5])(
+    'restores its resize to %i permits, also after a second pause',
+    async (permits) => {
+      const { world } = new World();
+      await world.readAndResize(permits, 2);
+      await world.pause();
+      await world.pause(7);
+      await world.beginResume()();
+      expect(peek(world, 'gpu').metadata.annotations).toEqual({
+        [PERMITS_ANNOTATION]: `limit=${String(permits)} stated=2`,
+      });
+    },
+  );
+
+  it('restores its resize although its Lease changes during both commands', async () => {
+    const { world, time, a, b, c } = new World();
+    await world.acquire(a);
+    await world.readAndResize(5);
+    const shown = await world.snapshot();
+    await world.acquire(b);
+    await world.resize(shown, 0);
+    const confirm = world.beginResume();
+    const waiter = world.waiter(c);
+    await time.advance(5_000);
+    await confirm();
+    await time.advance(5_000);
+    expect([world.annotation, waiter.waits]).toEqual(['limit=5 stated=2', false]);
+    expect(peek(world, 'gpu').metadata.annotations?.[LOCK_PAUSE_ANNOTATION]).toBeUndefined();
+  });
+
+  it('changes nothing if another pause has replaced another limit meanwhile', async () => {
+    const { world } = new World();
+    await world.readAndResize(5, 2);
+    await world.pause();
+    const confirm = world.beginResume();
+    await world.readAndResize(1);
+    await world.pause();
+    expect(await confirm()).toMatchObject({ kind: 'changed' });
+  });
+
+  it('drops the resize if programs now use the name for an exclusive lock', async () => {
+    const { world, time, a } = new World();
+    await world.readAndResize(5, 2);
+    await world.pause();
+    const waiting = a.locks.lock('gpu').acquire();
+    await time.advance(5_000);
+    await world.beginResume()();
+    expect([(await time.settled(waiting)).valid, world.annotation]).toEqual([true, undefined]);
+  });
+
+  it('ignores the details of a pause that an older version has ended', async () => {
+    const { world, store } = new World();
+    await world.readAndResize(5, 2);
+    await world.pause();
+    store.editByHand('gpu', { annotations: { [PERMITS_ANNOTATION]: 'limit=3 stated=2' } });
+    await world.pause();
+    await world.beginResume()();
+    expect(world.annotation).toBe('limit=3 stated=2');
+  });
+
+  it.each(['{', '{"v":2}', '{"v":1,"since":"2026-01-01T00:00:00Z","replaced":"limit=0 stated=2"}'])(
+    'ends a pause whose details are %s',
+    async (details) => {
+      const { world, store } = new World();
+      await world.pause(2);
+      store.editByHand('gpu', { annotations: { [LOCK_PAUSE_ANNOTATION]: details } });
+      expect(await world.beginResume()()).toMatchObject({ kind: 'resized', deleted: true });
+    },
+  );
+});
 
 describe('resizing a semaphore', () => {
   it.each([0, 3])(

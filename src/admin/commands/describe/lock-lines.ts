@@ -3,7 +3,7 @@ import { reservationText } from '../../../diagnosis/holder/name.ts';
 import type { EntryView, HolderView, LockView } from '../../../inspect/views.ts';
 import { MAX_POD_PROBLEMS } from '../../output/advice.ts';
 import { hangingLines } from '../../../cli-runtime/output/wrapped.ts';
-import { metadataText, modeText } from '../../../cli-runtime/output/holder-text.ts';
+import { configuredText, metadataText, modeText } from '../../../cli-runtime/output/holder-text.ts';
 import { isGroup } from '../../../inspect/lock-kinds.ts';
 import { lockState, semaphorePermits } from '../../../inspect/shown-state.ts';
 import { paintStdout } from '../../../cli-runtime/output/paint.ts';
@@ -134,7 +134,8 @@ function holdersFields(view: LockView): Field[] {
     const { held, limit, stated, resized } = permits;
     const excess =
       held > limit ? `, ${String(held - limit)} over the limit: their holders keep them` : '';
-    const change = `to ${counted(limit, 'permit')}; its programs are configured with ${String(stated)}`;
+    const numbers = [...holders, ...view.queue].map(({ statedPermits }) => statedPermits);
+    const change = `to ${counted(limit, 'permit')}; ${configuredText(stated, numbers)}`;
     return [
       ['Permits', `${String(held)} of ${String(limit)} held${excess}`],
       ['Resized', resized ? change : undefined],

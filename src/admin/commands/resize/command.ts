@@ -12,7 +12,7 @@ in use, and asks for confirmation.
     enough permits are released. A call for more permits than the limit waits
     until you raise the limit, and so do all calls behind it.
   A limit of 0 pauses any lock, including a Pod lock. Holders keep the lock, and
-    no waiter is admitted until 'leasehold resume' ends the pause.
+    no waiter is admitted until 'leasehold resume' restores the earlier limit.
   To undo a resize, pass the limit that is configured in the programs.
 
 A semaphore has one resize at a time. The locks of a lock server cannot be

@@ -1,5 +1,4 @@
 import { invalid } from '../../../util/errors.ts';
-import { leaseName } from '../../../protocol/lease-name.ts';
 import type { LockRecord } from '../../../protocol/record.ts';
 import { weightOf } from '../../../protocol/mode.ts';
 import {
@@ -14,14 +13,15 @@ import {
   findSemaphore,
   hasPermits,
   resize,
-  snapshotOf,
+  resumptionOf,
   type ResizeResult,
   type SemaphoreSnapshot,
 } from '../../../primitives/lock/resize.ts';
 import { counted } from '../../../util/text.ts';
-import { PAUSE_SCOPE, resumeCommand, showLock } from './lock-pause-text.ts';
+import { holdersText, PAUSE_SCOPE, resumeCommand, showLock } from './lock-pause-text.ts';
 import { rejectInternalLock } from '../../locks/reject-partition.ts';
 import { cmd } from '../../../cli-runtime/output/command-line.ts';
+import { configuredText } from '../../../cli-runtime/output/holder-text.ts';
 import type { RepairFlags } from '../../repair/options.ts';
 import { repair, type RepairRun } from '../../repair/repair-run.ts';
 import { emptyQueueText } from '../../output/pod-lines.ts';
@@ -47,11 +47,10 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
   });
 }
 
-/** `leasehold resume` for a lock: removes the pause, whatever number of permits its users state. */
+/** `leasehold resume` for a lock: ends the pause, and restores a resize that it has replaced. */
 export function resumeLock(run: RepairRun, name: string, record: LockRecord): Promise<number> {
-  const stated = (record.holders[0] ?? record.queue[0])?.of ?? record.resized?.stated ?? 1;
-  const lock = snapshotOf(leaseName(name), record, stated);
-  return confirmAndResize(run, lock, isLockPaused(record.resized) ? stated : lock.limit);
+  const { snapshot, permits } = resumptionOf(name, record);
+  return confirmAndResize(run, snapshot, permits);
 }
 
 /** Whether nothing shows that the lock is a semaphore, so that the change is only a pause or its end. */
@@ -80,7 +79,8 @@ async function confirmAndResize(
   }
   const declined = await run.confirm(preview(run, semaphore, permits));
   if (declined !== undefined) return declined;
-  const resized = await resize(run.casContext, semaphore, permits);
+  const by = permits === 0 ? await run.user() : undefined;
+  const resized = await resize(run.casContext, semaphore, permits, by);
   if (resized.kind === 'already') {
     run.line(unchangedText({ ...semaphore, limit: permits }));
     await run.report({ result: 'already' });
@@ -96,7 +96,7 @@ async function confirmAndResize(
     reason: 'Resized',
     message: isPlainLock(semaphore, permits)
       ? `the lock was ${permits === 0 ? 'paused' : 'resumed'}`
-      : `the limit was changed from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs are configured with ${String(stated)}`,
+      : `the limit was changed from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; ${programsText(semaphore)}`,
   });
   const { created, deleted, confirmed } = resized;
   await run.report({ result: 'resized', created, deleted, confirmed, eventWritten });
@@ -120,21 +120,27 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
   const { name, record, stated, limit } = semaphore;
   const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} --stated ${String(stated)} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
-  const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
   run.facts([
     ['permits', `${String(limit)} now, ${String(permits)} after this change`],
     ['stated', `${String(stated)} in the configuration of the programs that use it`],
     [
       'held',
-      record
-        ? `${counted(heldOf(semaphore), 'permit')} by ${String(record.holders.length)} ${byHolders}`
-        : 'none: there is no Lease yet',
+      !record
+        ? 'none: there is no Lease yet'
+        : record.holders.length === 0
+          ? 'none'
+          : `${counted(heldOf(semaphore), 'permit')} ${holdersText(record)}`,
     ],
     ['queue', queueText(semaphore)],
     ['to undo', undoCommand],
   ]);
   for (const text of consequences(semaphore, permits)) run.paragraph(text);
-  if (limit === 0 && permits > 0 && permits !== stated) {
+  if (
+    record &&
+    limit === 0 &&
+    permits > 0 &&
+    permits !== resumptionOf(name.original, record).permits
+  ) {
     run.line(`To end the pause without a new limit: ${resumeCommand(semaphore, run.namespace)}`);
   }
 }
@@ -221,7 +227,7 @@ function resizedText(
     ? 'its programs are configured with that number, and nobody uses it, so its Lease was deleted'
     : permits === stated
       ? 'as configured in its programs'
-      : `its programs are configured with ${String(stated)}`;
+      : programsText(semaphore);
   return `Semaphore ${name.original} has ${counted(permits, 'permit')} now${unconfirmedNote}; ${rest}.`;
 }
 
@@ -230,11 +236,16 @@ function unchangedText(semaphore: SemaphoreSnapshot): string {
   if (isPlainLock(semaphore, limit)) {
     return `Nothing was changed: lock ${name.original} is ${limit === 0 ? 'paused already' : 'not paused'}.`;
   }
-  const why =
-    limit === stated
-      ? 'as configured in its programs'
-      : `its programs are configured with ${String(stated)}`;
+  const why = limit === stated ? 'as configured in its programs' : programsText(semaphore);
   return `Nothing was changed: semaphore ${name.original} has ${counted(limit, 'permit')} already, ${why}.`;
+}
+
+function programsText({ record, stated }: SemaphoreSnapshot): string {
+  const entries = record ? [...record.holders, ...record.queue] : [];
+  return configuredText(
+    stated,
+    entries.map(({ of }) => of),
+  );
 }
 
 function conflictText(name: string, resized: PermitsOverride | undefined): string {
