@@ -264,7 +264,8 @@ export class ChangeTracker {
       const from = before?.leader;
       const held = from === undefined ? undefined : this.#elapsedMs(key, before?.since);
       if (after?.leader !== undefined) {
-        const past = from === undefined ? {} : { from, held };
+        const reason = after.last?.reason === 'silent' ? 'stopped renewing' : null;
+        const past = from === undefined ? {} : { from, held, reason };
         this.emit(election, 'leading', { process: after.leader, ...past });
         this.#recordStart(key);
       } else if (from !== undefined) {

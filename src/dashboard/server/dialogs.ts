@@ -216,7 +216,7 @@ export class Dialogs {
 }
 
 async function perform(action: Action, values: Values, run: DialogRun): Promise<number> {
-  const { repair, target, attempt, stated, namespace } = action;
+  const { repair, target, attempt, stated, namespace, tick, allUnfinished } = action;
   const { reason = '', permits = '' } = values;
   const flags: RepairFlags = { namespace, dialog: (work) => work(run) };
   switch (repair) {
@@ -239,7 +239,9 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
     case 'resume':
       return runPause(target, { ...flags, reason }, repair === 'pause');
     case 'trigger':
-      return runTrigger(target, { ...flags, tick: action.tick });
+      return runTrigger(target, { ...flags, tick, allUnfinished });
+    case 'withdraw':
+      return runTrigger(target, { ...flags, tick, withdraw: true });
     case 'delete-pod':
       return deletePod(run, action);
   }

@@ -14,7 +14,7 @@ import { withSilence } from '../../inspect/schedule-view.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { ScheduleView } from '../../inspect/views.ts';
 import { scheduledTickOf, type LastRun, type RunEntry } from '../../protocol/schedule.ts';
-import type { Action } from '../shared/messages.ts';
+import { isQueued, type Action } from '../shared/messages.ts';
 import { actionOn, repeatTick } from './actions.ts';
 import type { Presentation } from './lock-problems.ts';
 
@@ -32,11 +32,10 @@ export function presentJobProblem(
       'A clock that was ahead has stored a future tick, and the job waits until then.';
     return { state: 'clock ahead', sentence, action: actionOn('rewind', facts) };
   }
-  return { paused, late, failing }[kind](
-    snapshot.view(facts),
-    withSilence(facts, snapshot),
-    snapshot.at,
-  );
+  const view = snapshot.view(facts);
+  const shown = { paused, late, failing }[kind](view, withSilence(facts, snapshot), snapshot.at);
+  if (!isQueued(view, shown.action?.tick)) return shown;
+  return { ...shown, sentence: `${shown.sentence ?? ''} That tick is already queued.` };
 }
 
 function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Presentation {

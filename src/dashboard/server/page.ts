@@ -7,7 +7,8 @@ import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, View } from '../../inspect/views.ts';
-import { causeText, needsAttention } from '../../diagnosis/problem.ts';
+import { commandText } from '../../cli-runtime/output/command-line.ts';
+import { causeText, needsAttention, remedyText } from '../../diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../inspect/diagnosis.ts';
 import { advice } from '../../admin/output/advice.ts';
 import { describePodCommand } from '../../admin/output/pod-advice.ts';
@@ -66,6 +67,10 @@ export function pageOf(
     advice: view ? advice(view, forTerminal(problems), snapshot.at) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
+    expiredTrigger:
+      facts?.kind === 'schedule' && snapshot.view(facts).pendingTrigger === null
+        ? facts.trigger?.at
+        : undefined,
     shards,
     actions: [...(deadlockAction ? [deadlockAction] : []), ...others],
     ...(subject.kind === 'pod' && { advice: [{ command: describePodCommand(subject) }] }),
@@ -76,7 +81,10 @@ export function pageOf(
 /** The state beside the title would otherwise be a warning without a reason. */
 function noticeOf(problems: readonly LeaseProblem[], at: number): Page['notice'] {
   const problem = problems.find(({ kind }) => kind === 'lock-paused' || kind === 'failing');
-  return problem && sentenceOf(causeText(problem, at));
+  if (!problem) return undefined;
+  // A pause has its button.
+  const remedy = problem.kind === 'failing' ? remedyText(problem.remedy, commandText) : '';
+  return { sentence: sentenceOf(causeText(problem, at)), remedy };
 }
 
 /** The top of the page has the first problem with its remedy. It is repeated only if there is a command to copy. */

@@ -115,7 +115,7 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
     const who = whoOf(change);
     // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null) {
-      const successor = `followed by ${process ?? 'another leader'}`;
+      const successor = change.reason ?? `followed by ${process ?? 'another leader'}`;
       endSpan(spans, change, from, from === process ? 'elected again' : successor);
     }
     if (START_TYPES.has(type)) {
@@ -156,12 +156,14 @@ function isSame(span: TrackedSpan, known: TrackedSpan): boolean {
 
 /** Ends a holder's period in the timeline. If the start of that period was not observed, adds a complete period. */
 function endSpan(spans: TrackedSpan[], change: Change, who: string, ending: string): void {
-  const { attempt, time, heldSeconds, type } = change;
+  const { attempt, time, heldSeconds, type, reason } = change;
   const until = parseTimestamp(time);
   const since = until === null || heldSeconds === null ? null : until - heldSeconds * 1_000;
   const at = spans.findLastIndex((span) => span.until === null && span.attempt === attempt);
   const span = spans[at] ?? { ...ONGOING, attempt, who, since };
-  const ended: TrackedSpan = { ...span, until, ending, tone: type === 'lost' ? 'bad' : 'quiet' };
+  // The reason of a new term says why the previous leader has lost the Lease.
+  const isLost = type === 'lost' || (type === 'leading' && ending === reason);
+  const ended: TrackedSpan = { ...span, until, ending, tone: isLost ? 'bad' : 'quiet' };
   if (at === -1) spans.push(ended);
   else spans[at] = ended;
 }

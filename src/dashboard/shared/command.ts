@@ -5,6 +5,7 @@ import type { Action } from './messages.ts';
 export function commandOf(action: Action, values: Readonly<Record<string, string>> = {}): string {
   const { repair, target, namespace, attempt, tick, stated, owner = '' } = action;
   const which = attempt === undefined ? [] : ['--attempt', attempt];
+  const whichTick = tick === undefined ? [] : ['--tick', tick];
   const reason = values.reason ? ['--reason', values.reason] : [];
   switch (repair) {
     case 'ask':
@@ -20,7 +21,9 @@ export function commandOf(action: Action, values: Readonly<Record<string, string
     case 'pause':
       return cmd`leasehold pause ${target} ${reason} -n ${namespace}`;
     case 'trigger':
-      return cmd`leasehold trigger ${target} ${tick === undefined ? [] : ['--tick', tick]} -n ${namespace}`;
+      return cmd`leasehold trigger ${target} ${action.allUnfinished ? ['--all-unfinished'] : whichTick} -n ${namespace}`;
+    case 'withdraw':
+      return cmd`leasehold trigger ${target} --withdraw ${whichTick} -n ${namespace}`;
     case 'delete-pod':
       return cmd`kubectl delete pod ${target} -n ${namespace}`;
     default:

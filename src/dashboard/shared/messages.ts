@@ -115,6 +115,7 @@ export type Repair =
   | 'resume'
   | 'rewind'
   | 'trigger'
+  | 'withdraw'
   | 'resize'
   | 'delete-pod';
 
@@ -126,8 +127,10 @@ export interface Action {
   /** The name of the lock, election, job, session or Pod to act on. */
   readonly target: string;
   readonly attempt?: string;
-  /** For `trigger`: the tick to run again, in RFC 3339 format. */
+  /** For `trigger` and `withdraw`: the tick to run again or to withdraw, in RFC 3339 format. */
   readonly tick?: string;
+  /** For `trigger`: queues all unfinished ticks. */
+  readonly allUnfinished?: true;
   /** For `resize`: the configured number of permits that the change overrides. Programs may have different ones. */
   readonly stated?: string;
   /** For `resize`: the number of permits that the dialog suggests. */
@@ -248,7 +251,7 @@ export interface Page {
   /** The state beside the title. The object may have no row in the list, or may not exist. */
   readonly status: Pick<Row, 'state' | 'tone'>;
   /** Explains a state that does not need attention yet, and so is not among the problems. */
-  readonly notice?: string | undefined;
+  readonly notice?: Pick<Problem, 'sentence' | 'remedy'> | undefined;
   /** For a process, the locks that it holds or waits for. */
   readonly locks: readonly Subject[];
   /** The lock details and the unlock command. Set only for a locked Terraform or OpenTofu state. */
@@ -267,6 +270,8 @@ export interface Page {
   readonly deadlock?: DeadlockView | undefined;
   /** The next times at which a job is due, in milliseconds since the epoch. */
   readonly ticks: readonly number[];
+  /** When a trigger of the job was stored that no process has taken in time. The next process removes it. */
+  readonly expiredTrigger?: number | undefined;
   /** One row per shard, with its number and its owner. */
   readonly shards: readonly Row[];
   readonly actions: readonly CheckedAction[];
@@ -450,6 +455,10 @@ export function unfinishedText(job: ScheduleView): string | undefined {
   const count = unfinishedTicksOf(job).length + job.forgottenTicks;
   if (count === 0) return undefined;
   return `${job.forgottenTicks > 0 ? 'at least ' : ''}${counted(count, 'unfinished tick')}`;
+}
+
+export function isQueued({ queuedTicks }: ScheduleView, tick: string | undefined): boolean {
+  return queuedTicks.some((one) => one.tick === tick);
 }
 
 /** Turns a message into a sentence. */

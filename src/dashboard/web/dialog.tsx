@@ -311,7 +311,7 @@ function Choices({
 
 /** Renders the value of one dialog row, and converts timestamps to the viewer's time zone. */
 function renderFact(name: string, text: string): ComponentChildren {
-  if (name === 'state' || name === 'tick') return withClockTimes(text, now.value);
+  if (['state', 'tick', 'queued'].includes(name)) return withClockTimes(text, now.value);
   const at = TIMESTAMP_FACTS.has(name) ? parseTimestamp(text) : null;
   return at === null ? text : <Timestamp at={at} />;
 }
@@ -396,5 +396,5 @@ function ReleaseProgress({ watch: { lock, attempts, text, next } }: { watch: Pen
 }
 
 function Paragraphs({ texts }: { texts: readonly string[] }) {
-  return texts.map((text) => <p key={text}>{printable(text)}</p>);
+  return texts.map((text) => <p key={text}>{printable(withClockTimes(text, now.value))}</p>);
 }

@@ -121,7 +121,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
       </p>
       <StatusBanner problem={problem} next={next} namespace={namespace} />
-      {!problem && page.notice && <p class="trouble">{printable(page.notice)}</p>}
+      {!problem && page.notice && <Explanation problem={page.notice} />}
       {further
         .filter((one) => one.tone !== 'good')
         .map((one) => (
@@ -220,8 +220,12 @@ function StatusBanner({
   return problem ? <Explanation problem={problem} /> : null;
 }
 
-function Explanation({ problem }: { problem: Problem }) {
-  const { kind, sentence, action, command, remedy, isPodProblem, affected } = problem;
+function Explanation({
+  problem,
+}: {
+  problem: Partial<Problem> & Pick<Problem, 'sentence' | 'remedy'>;
+}) {
+  const { kind, sentence, action, command, remedy, isPodProblem, affected = '' } = problem;
   const showsRemedy = isPodProblem ?? (!action && !command && remedy !== '');
   return (
     <p class="trouble">
@@ -275,9 +279,11 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
   const main = problem?.action ?? page.actions.find(({ choices }) => choices);
   const isHealthy = !main && (!problem || problem.tone === 'good');
   const others = page.actions.filter(
-    ({ repair, target, attempt, tick }) =>
-      // The button for a tick is in the list of unfinished ticks.
+    ({ repair, target, attempt, tick, allUnfinished }) =>
+      // These buttons are in the lists of a job's ticks.
       tick === undefined &&
+      !allUnfinished &&
+      repair !== 'withdraw' &&
       (repair !== main?.repair ||
         target !== main.target ||
         attempt !== main.attempt ||

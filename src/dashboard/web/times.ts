@@ -37,9 +37,9 @@ function dayText(moment: number): string {
   return formats.day.format(moment);
 }
 
-/** Replaces the UTC timestamps in a text with local times. */
+/** Replaces the UTC timestamps in a text with local times. Those in commands have a `T`, and stay. */
 export function withClockTimes(text: string, now: number): string {
-  return text.replaceAll(/\d{4}-\d\d-\d\d[T ][\d:]{8}(?:\.\d+)?Z/g, (time) =>
+  return text.replaceAll(/\d{4}-\d\d-\d\d [\d:]{8}Z/g, (time) =>
     clockText(Date.parse(time.replace(' ', 'T')), now),
   );
 }

@@ -21,6 +21,7 @@ import { Program } from '../../../harness/process/program.ts';
 import type { Refused } from '../../../src/kube/outcome.ts';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
+import { untilAborted } from '../../../src/util/abort.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { freePort } from '../../../harness/process/ports.ts';
 import { installed, needs } from '../../support/conditions.ts';
@@ -160,6 +161,27 @@ async function annotate(lease: string, annotations: Record<string, string | null
 function missRenewals(session: string): Promise<void> {
   const timing = '{"v":1,"renewEveryMs":5000,"validForMs":2880000}';
   return annotate(session, { [TIMING_ANNOTATION]: timing });
+}
+
+function daysAgo(days: number): Date {
+  return new Date((Math.floor(Date.now() / 86_400_000) - days) * 86_400_000);
+}
+
+/** Creates the Lease of the daily job `report`, with these further annotations. */
+async function writeDailyJob(fields: Readonly<Record<string, object>>): Promise<void> {
+  const plan = { everyMs: 86_400_000, atMostMs: 60_000, atLeastMs: 0, catchUp: 'last' };
+  const annotations = Object.entries({ plan, ...fields }).map(([key, value]) => [
+    `schedule.leasehold.dev/${key}`,
+    JSON.stringify({ v: 1, ...value }),
+  ]);
+  await send('POST', LEASES, {
+    metadata: {
+      name: 'report',
+      labels: { 'leasehold.dev/role': 'state' },
+      annotations: Object.fromEntries(annotations) as object,
+    },
+    spec: {},
+  });
 }
 
 /** Schedules a job, and opens its page. */
@@ -962,11 +984,8 @@ needs(BROWSER).describe('the dashboard', () => {
 
   it('runs a failed or missed tick again by the button beside it', async () => {
     const daily = { every: '24h', atMost: '1m' } as const;
-    const daysAgo = (days: number) =>
-      new Date((Math.floor(Date.now() / 86_400_000) - days) * 86_400_000);
     const [missed, failed] = [daysAgo(3), daysAgo(2)];
-    const annotations = Object.entries({
-      plan: { everyMs: 86_400_000, atMostMs: 60_000, atLeastMs: 0, catchUp: 'last' },
+    await writeDailyJob({
       last: {
         tick: failed,
         began: failed,
@@ -977,14 +996,6 @@ needs(BROWSER).describe('the dashboard', () => {
       },
       missed: { first: missed, last: missed },
       paused: { since: failed },
-    }).map(([key, value]) => [`schedule.leasehold.dev/${key}`, JSON.stringify({ v: 1, ...value })]);
-    await send('POST', LEASES, {
-      metadata: {
-        name: 'report',
-        labels: { 'leasehold.dev/role': 'state' },
-        annotations: Object.fromEntries(annotations) as object,
-      },
-      spec: {},
     });
     const ticks: Date[] = [];
     void (await client('worker')).job('report', daily).run(({ tick }) => void ticks.push(tick));
@@ -1006,6 +1017,49 @@ needs(BROWSER).describe('the dashboard', () => {
     }
     await page.getByText('repeat of').nth(1).waitFor();
     expect(ticks).toEqual([failed, missed]);
+  });
+
+  it('lists the ticks and the trigger that wait for a run, and withdraws them', async () => {
+    await writeDailyJob({
+      last: { tick: daysAgo(1), began: daysAgo(1), process: 'a', session: 'a-1', outcome: 'done' },
+      missed: { first: daysAgo(5), last: daysAgo(2) },
+      paused: { since: daysAgo(1) },
+    });
+    const job = (await client('worker')).job('report', { every: '24h', atMost: '1h' });
+    job.run(({ signal }) => untilAborted(signal)).catch(() => undefined);
+    await open('report');
+    const dialog = page.getByRole('dialog');
+    const press = async (name: string): Promise<void> => {
+      await page.getByRole('button', { name, exact: true }).first().click();
+      await dialog.getByRole('button', { name, exact: true }).click();
+      await dialog.getByText('Done', { exact: true }).waitFor();
+      await dialog.getByRole('button', { name: 'Close' }).click();
+    };
+    const requested = page.locator('section', { hasText: 'Requested runs' });
+    const states = () => requested.locator('.state').allInnerTexts();
+    await press('Run all these ticks');
+    await expect.poll(states).toEqual(['queued', 'queued', 'queued']);
+    await press('Run once now');
+    await press('Withdraw');
+    await expect.poll(states).toEqual(['pending', 'queued', 'queued']);
+    await press('Resume');
+    await press('Pause');
+    await expect.poll(states).toEqual(['pending', 'held back', 'held back']);
+    await press('Withdraw all');
+    await requested.waitFor({ state: 'detached' });
+    expect((await job.status()).queuedTicks).toEqual([]);
+  });
+
+  it('shows a trigger that has expired behind the run of a dead process', async () => {
+    const began = new Date(Date.now() - 600_000);
+    const session = { attempt: '0a-1', session: 'worker-0a', uid: 'gone', ttl: 15, fence: '1' };
+    await writeDailyJob({
+      run: { ...session, process: 'worker', tick: began, began, atMostMs: 3_600_000 },
+      request: { id: 'a', at: began },
+    });
+    await open('report');
+    await page.locator('.trouble').getByText('worker has died or stopped responding').waitFor();
+    await page.getByText('No process started it in time, so it does not run.').waitFor();
   });
 
   it('says when a job runs next, unless it is late', async () => {

@@ -22,7 +22,6 @@ import {
 } from '../../../src/dashboard/server/pod-context.ts';
 import { History, spansOf } from '../../../src/dashboard/server/timeline.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
-import type { Requests } from '../../../src/kube/transport/requests.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { ChangeTracker } from '../../../src/inspect/changes.ts';

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { commandOf } from '../../../src/dashboard/shared/command.ts';
 import type { Action, Repair, SubjectId } from '../../../src/dashboard/shared/messages.ts';
+import type { ScheduleView } from '../../../src/inspect/views.ts';
 import { noResponse, type Refused } from '../../../src/kube/outcome.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { untilAborted } from '../../../src/util/abort.ts';
@@ -114,6 +115,105 @@ describe('a job', () => {
   });
 });
 
+describe('the requested runs of a job', () => {
+  const OPTIONS = { every: '1h', atMost: '5m' } as const;
+
+  async function jobView(): Promise<ScheduleView> {
+    const { view } = await scene.page(JOB);
+    return must(view?.kind === 'Schedule' ? view : undefined);
+  }
+
+  /** The job has seven missed ticks, and each further run takes a minute. */
+  async function withMissedTicks() {
+    const first = runJob('a', undefined, OPTIONS);
+    await scene.advance('1h');
+    first.crash();
+    await scene.advance('8h');
+    const ran: string[] = [];
+    const work = ({ tick }: { tick: Date }) => {
+      ran.push(tick.toISOString());
+      return new Promise((resolve) => scene.time.schedule(60_000, () => resolve(undefined)));
+    };
+    await start(scene.app('b').leasehold.job('x', OPTIONS).run(work));
+    await scene.advance('2m');
+    ran.length = 0;
+    await scene.open();
+    const buttons = (await scene.page(JOB)).actions.filter(({ tick }) => tick);
+    expect(buttons).toHaveLength(7);
+    return { ran, buttons, ticks: buttons.map(({ tick }) => tick) };
+  }
+
+  it('are stored at once, can be withdrawn, and run in the order of their confirmation', async () => {
+    const { ran, buttons, ticks } = await withMissedTicks();
+    for (const action of buttons) await scene.press(action);
+    expect(ran).toEqual(ticks.slice(0, 1));
+    expect((await jobView()).queuedTicks.map(({ tick }) => tick)).toEqual(ticks.slice(1));
+    const withdraw = await button(JOB, 'withdraw');
+    expect(commandOf(withdraw)).toContain(`trigger x --withdraw --tick ${must(ticks[1])}`);
+    await scene.press(withdraw);
+    const { actions } = await scene.page(JOB);
+    expect(actions.filter(({ repair, tick }) => repair === 'trigger' && tick)).toEqual([
+      buttons[1],
+    ]);
+    await scene.advance('10m');
+    expect(ran).toEqual(ticks.toSpliced(1, 1));
+  });
+
+  it('can be queued together, and wait during a pause', async () => {
+    const { ran, ticks } = await withMissedTicks();
+    const all = (await scene.page(JOB)).actions.find(({ allUnfinished }) => allUnfinished);
+    expect(commandOf(must(all))).toContain('trigger x --all-unfinished');
+    await scene.press(all);
+    await scene.press(await button(JOB, 'pause'));
+    await scene.advance('5m');
+    expect(ran).toHaveLength(1);
+    expect((await jobView()).queuedTicks.map(({ heldBack }) => heldBack)).toEqual(
+      Array(6).fill(true),
+    );
+    await scene.press(await button(JOB, 'resume'));
+    await scene.advance('10m');
+    expect(ran).toEqual(ticks.toReversed());
+  });
+
+  it('include a trigger behind a run, which can be withdrawn', async () => {
+    const { ran, buttons } = await withMissedTicks();
+    await scene.press(buttons[0]);
+    await scene.press(await button(JOB, 'trigger'));
+    expect((await jobView()).pendingTrigger).not.toBeNull();
+    await scene.press(await button(JOB, 'withdraw'));
+    await scene.advance('5m');
+    expect([ran.length, (await scene.page(JOB)).expiredTrigger]).toEqual([1, undefined]);
+  });
+
+  async function crashInRun(): Promise<void> {
+    const runner = runJob('a', hang, OPTIONS);
+    await scene.advance('2s');
+    await scene.open();
+    await scene.press(await button(JOB, 'trigger'));
+    runner.crash();
+  }
+
+  it('are "Not done" if the only process has died in a run, which the page explains from the start', async () => {
+    await crashInRun();
+    await scene.advance('20s');
+    const { status, notice } = await scene.page(JOB);
+    expect([status.state, scene.problems]).toEqual(['overdue', []]);
+    expect(notice?.sentence).toMatch(/^Process a has died or stopped responding during a run/);
+    expect(notice?.remedy).toContain('kubectl get pods');
+    const outcome = await (await scene.begin(await button(JOB, 'trigger')))();
+    expect(outcome).toMatchObject({ isDone: false, isUnknown: false });
+    expect(outcome.said.at(-1)).toContain('No process started the run');
+  });
+
+  it('show that a trigger has expired, if the death of the process was not yet known', async () => {
+    await crashInRun();
+    await scene.press(await button(JOB, 'trigger'));
+    expect((await scene.page(JOB)).expiredTrigger).toBeUndefined();
+    await scene.advance('2m');
+    expect((await scene.page(JOB)).expiredTrigger).toBeDefined();
+  });
+});
+
 it('a deadlock is not resolved while a dead process still holds one of its locks', async () => {
   const [a, b] = [scene.app('a', 600), scene.app('b', 600)];
   await start(Promise.all([a.leasehold.lock('x').acquire(), b.leasehold.lock('y').acquire()]));
@@ -185,7 +285,7 @@ describe('a paused lock', () => {
     await start(scene.app('a').leasehold.semaphore('x', { permits: 2 }).acquire());
     await scene.open();
     await scene.press(await button(LOCK, 'resize'), '0');
-    expect((await scene.page(LOCK)).notice).toBe(
+    expect((await scene.page(LOCK)).notice?.sentence).toBe(
       'Lock x is paused (by on-call), and nobody is waiting.',
     );
     await scene.press(await button(LOCK, 'resume'));
@@ -253,6 +353,10 @@ describe('a request to resign', () => {
     expect(said.at(-1)).toMatch(
       /a_\w+ did not resign: .* Lease expired; b_\w+ leads now.* may still work/,
     );
+    expect((await scene.page(ELECTION)).spans[1]).toMatchObject({
+      ending: 'stopped renewing',
+      tone: 'bad',
+    });
   });
 });
 

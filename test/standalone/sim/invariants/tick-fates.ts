@@ -94,7 +94,7 @@ export class FateChecker {
     return isPaused ? 'paused' : 'missed';
   }
 
-  #checkViews({ unfinishedTicks, serverTime }: JobStatus): void {
+  #checkViews({ unfinishedTicks, queuedTicks, serverTime }: JobStatus): void {
     const snapshot = new Snapshot(
       this.#lease ? [factsOf(this.#lease)] : [],
       Date.parse(serverTime),
@@ -108,11 +108,16 @@ export class FateChecker {
       }),
       dashboard: snapshot.facts
         .flatMap((facts) => (facts.kind === 'schedule' ? actionsOf(snapshot.view(facts)) : []))
-        .flatMap(({ tick }) => tick ?? []),
+        .flatMap(({ repair, tick }) => (tick === undefined ? [] : `${repair} ${tick}`)),
     };
     const expected = {
       describe: unfinishedTicks,
-      dashboard: unfinishedTicks.map(({ tick }) => tick),
+      dashboard: [
+        ...unfinishedTicks
+          .filter(({ tick }) => !queuedTicks.some((one) => one.tick === tick))
+          .map(({ tick }) => `trigger ${tick}`),
+        ...queuedTicks.map(({ tick }) => `withdraw ${tick}`),
+      ],
     };
     if (JSON.stringify(views) !== JSON.stringify(expected))
       throw new Violation('tick-fate', `views differ from status(): ${JSON.stringify(views)}`);

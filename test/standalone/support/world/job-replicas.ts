@@ -7,6 +7,7 @@ import {
   type ScheduledJob,
   type ScheduledRun,
 } from '../../../../src/index.ts';
+import { needsAttention } from '../../../../src/diagnosis/problem.ts';
 import { Diagnosis, type LeaseProblem } from '../../../../src/inspect/diagnosis.ts';
 import { factsOf } from '../../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../../src/inspect/snapshot.ts';
@@ -103,7 +104,10 @@ export class JobReplicas {
 
   problems(): LeaseProblem[] {
     const snapshot = this.snapshot();
-    return snapshot.facts.slice(0, 1).flatMap((job) => new Diagnosis(snapshot).of(job));
+    return snapshot.facts
+      .slice(0, 1)
+      .flatMap((job) => new Diagnosis(snapshot).of(job))
+      .filter(needsAttention);
   }
 
   /** The job's status, as a new process reads it. */
