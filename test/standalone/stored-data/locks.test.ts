@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { unreserve } from '../../../src/admin/commands/reserve/unreserve.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
+import { resize, resumptionOf } from '../../../src/primitives/lock/resize.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { readRequest } from '../../../src/sidecar/request.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
@@ -40,6 +42,20 @@ it('a stored reader admits readers, and excludes writers until it is dead', asyn
 it('a resized semaphore keeps its stored limit', async () => {
   const world = await RestoredWorld.open('resized-semaphore');
   const pool = world.client.semaphore('pool', { permits: 2 });
+  for (let held = 0; held < 5; held += 1) await world.settled(pool.acquire());
+  expect((await world.settled(pool.status())).permits).toEqual({ held: 5, limit: 5 });
+});
+
+it('a paused semaphore names who has paused it, and gets its earlier resize back', async () => {
+  const world = await RestoredWorld.open('paused-semaphore');
+  const pool = world.client.semaphore('pool', { permits: 2 });
+  expect(await world.settled(pool.tryAcquire())).toBeUndefined();
+  const record = parseRecord(must(world.lease('pool')));
+  expect(record.pause?.by).toBe('alice');
+  const { requests, host } = world.process('resume', '');
+  const context = { api: leaseApi(requests, 'default', 1_000), clock: host };
+  const { snapshot, permits } = resumptionOf('pool', record);
+  await world.settled(resize(context, snapshot, permits));
   for (let held = 0; held < 5; held += 1) await world.settled(pool.acquire());
   expect((await world.settled(pool.status())).permits).toEqual({ held: 5, limit: 5 });
 });
