@@ -3,7 +3,7 @@ import { atMostOf, milliseconds, type Duration } from '../util/duration.ts';
 import { LeaseholdError, invalid } from '../util/errors.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
 import type { Held, Leasehold, Lock, Metadata, Semaphore } from '../index.ts';
-import { heldAtMost } from '../primitives/hold/hold.ts';
+import { asHold, heldAtMost } from '../primitives/hold/hold.ts';
 import { JobClock } from '../primitives/schedule/job-clock.ts';
 import type { ClaimSpec } from './claim.ts';
 
@@ -80,7 +80,7 @@ export class Locks {
       }
       // Start the `atMost` timer only now. Otherwise the API requests in `#reserve()` would use up part of the client's
       // time with the lock.
-      return heldAtMost(held, atMost);
+      return heldAtMost(asHold(held), atMost);
     };
     const requestedMode = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
     return { lock: lockOf(request), mode: requestedMode, lockDelayMs: lockDelay, acquire };

@@ -1,5 +1,4 @@
 import type { Mode } from '../../protocol/mode.ts';
-import type { Held } from '../../primitives/hold/held.ts';
 import type { Hold } from '../../primitives/hold/hold.ts';
 import { ProcessHold, type LossReport } from '../../primitives/hold/process-hold.ts';
 import type { Caller } from '../../primitives/hold/backend.ts';
@@ -15,7 +14,7 @@ export interface LockSpec {
 }
 
 /** Receives the result of an attempt: undefined if `tryAcquire` found the lock taken. */
-export type ResolveAttempt = (held: Held | undefined) => void;
+export type ResolveAttempt = (held: Hold | undefined) => void;
 
 /**
  * One caller's attempt to acquire a lock from a lock server, from request to release. Its states:

@@ -5,7 +5,7 @@ import { isPermits } from '../../protocol/permits.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { TaskTracker } from '../../callbacks/task-tracker.ts';
-import type { Held } from '../../primitives/hold/held.ts';
+import type { Hold } from '../../primitives/hold/hold.ts';
 import { Lock } from '../../primitives/hold/lock.ts';
 import { ReadWriteLock } from '../../primitives/hold/read-write-lock.ts';
 import { Semaphore } from '../../primitives/hold/semaphore.ts';
@@ -118,16 +118,16 @@ class ServerLockBackend implements LockBackend, Granter {
 
   wait(
     caller: Caller,
-    resolve: (held: Held) => void,
+    resolve: (held: Hold) => void,
     reject: (error: unknown) => void,
   ): CancelWait {
-    const settle = (held: Held | undefined): void => {
+    const settle = (held: Hold | undefined): void => {
       if (held) resolve(held);
     };
     return this.#service.partitionFor(this.#spec.lock).wait(this.#spec, caller, settle, reject);
   }
 
-  tryAcquire(caller: Caller): Promise<Held | undefined> {
+  tryAcquire(caller: Caller): Promise<Hold | undefined> {
     return this.#service.partitionFor(this.#spec.lock).try(this.#spec, caller);
   }
 

@@ -2,7 +2,6 @@ import type { Clock } from '../../util/clock.ts';
 import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/errors.ts';
 import { counted } from '../../util/text.ts';
 import { describeLocalHold } from '../../primitives/hold/process-hold.ts';
-import type { Held } from '../../primitives/hold/held.ts';
 import type { Hold } from '../../primitives/hold/hold.ts';
 import type { Caller, CancelWait } from '../../primitives/hold/backend.ts';
 import { MAX_LOCKS_PER_CLIENT } from '../server/messages.ts';
@@ -115,7 +114,7 @@ export class PartitionClient {
     };
   }
 
-  try(spec: LockSpec, caller: Caller): Promise<Held | undefined> {
+  try(spec: LockSpec, caller: Caller): Promise<Hold | undefined> {
     return new Promise((resolve, reject) => {
       const cancel = this.clock.schedule(TRY_TIMEOUT_MS, () => {
         if (attempt.state !== 'waits' && attempt.state !== 'granted') return;

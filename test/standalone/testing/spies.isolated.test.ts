@@ -1,6 +1,6 @@
 import { mock } from 'node:test';
 import { expect, it, vi } from 'vitest';
-import type { Lock } from '../../../src/index.ts';
+import type { Held, Leasehold, Lock } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 
 it.each<[string, (lock: Lock) => { calls: () => number; restore: () => void }]>([
@@ -34,4 +34,18 @@ it('a mocked method of a lock replaces the real one and records its calls', asyn
   vi.spyOn(lock, 'acquire').mockRejectedValue(new Error('taken'));
   await expect(lock.run(() => 'ran')).rejects.toThrow('taken');
   expect(Reflect.get(lock, 'acquire')).toHaveBeenCalledTimes(1);
+});
+
+it.each<[string, (leasehold: Leasehold) => object]>([
+  ['a lock', (leasehold) => leasehold.lock('a')],
+  ['a semaphore', (leasehold) => leasehold.semaphore('a', { permits: 1 })],
+  ['several locks', (leasehold) => leasehold.lockAll(['a', 'b'])],
+])('run() of %s works with the result of a mocked acquire(), and releases it', async (_, make) => {
+  await using cluster = new TestCluster();
+  const lock = make(cluster.process('first').leasehold) as Lock;
+  const release = vi.fn(() => Promise.resolve());
+  const double = { fence: 7n, release } as Partial<Held> as Held;
+  vi.spyOn(lock, 'acquire').mockResolvedValue(double);
+  expect(await lock.run((held) => held)).toBe(double);
+  expect(release).toHaveBeenCalledTimes(1);
 });

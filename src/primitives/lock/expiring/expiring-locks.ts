@@ -1,7 +1,8 @@
 import { EXPIRING_FIELD } from '../../../protocol/expiry.ts';
 import { UNWANTED } from '../../../util/abort.ts';
 import { inBackground, pause } from '../../../util/clock.ts';
-import { HoldAll, type HeldAll } from '../../hold/held-all.ts';
+import { handlesOf } from '../../hold/handle.ts';
+import type { HeldAll } from '../../hold/held-all.ts';
 import { Hold } from '../../hold/hold.ts';
 import type { LockAll } from '../../hold/lock-all.ts';
 import type { ExclusiveSpec, LockContext } from '../context.ts';
@@ -92,7 +93,7 @@ export class ExpiringLocks {
 }
 
 function holdsOf(held: HeldAll): readonly Hold[] {
-  const holds = held instanceof HoldAll ? held.holds : [];
-  if (holds.length > 0 && holds.every((one): one is Hold => one instanceof Hold)) return holds;
+  const holds = handlesOf(held);
+  if (holds.length > 0 && holds.every((one) => one instanceof Hold)) return holds;
   throw new TypeError('the locks are not those of lockAll()');
 }

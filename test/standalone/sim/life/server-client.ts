@@ -1,5 +1,5 @@
 import type { Held } from '../../../../src/primitives/hold/held.ts';
-import { runInside } from '../../../../src/primitives/hold/run-inside.ts';
+import { runAndRelease } from '../../../../src/primitives/hold/run-inside.ts';
 import type { LockAttempt } from '../../../../src/lock-server/client/lock-attempt.ts';
 import type { Grant } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
@@ -78,7 +78,7 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   tracked(actor, label, held, mode, permits);
   const task = (): Promise<void> =>
     (mode === 'exclusive' ? work : read)(actor, held, dice.random() * hold);
-  if (dice.chance(0.4)) return runAndRelease(actor, held, task);
+  if (dice.chance(0.4)) return asCallback(actor, held, task);
   await task();
   if (mode === 'exclusive' && reads > 0 && held.valid && dice.chance(0.3)) {
     process.stopsWorking(held);
@@ -90,24 +90,17 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   await held.release();
 }
 
-/**
- * Runs the task and then releases the lock, in the same way as `lock.run()`. The client therefore knows when the task
- * has ended. If the lock is lost, the task takes a while to stop.
- */
-async function runAndRelease(
+/** Ends like `lock.run()`, so the client knows when the task is over. If the lock is lost, the task takes a while to stop. */
+function asCallback(
   { process, dice }: Actor,
   held: Held,
   task: () => Promise<void>,
 ): Promise<void> {
-  try {
-    await runInside([[undefined, held]], async () => {
-      await task();
-      if (!held.valid) await sleep(process, dice.mostlyShort(MIN_TTL_MS));
-      process.stopsWorking(held);
-    });
-  } finally {
-    await held.release();
-  }
+  return runAndRelease(undefined, held, async () => {
+    await task();
+    if (!held.valid) await sleep(process, dice.mostlyShort(MIN_TTL_MS));
+    process.stopsWorking(held);
+  });
 }
 
 function take(
