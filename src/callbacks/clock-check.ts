@@ -1,10 +1,13 @@
-const checks = new WeakMap<AbortSignal, () => unknown>();
+/** A property of the signal. A WeakMap entry for each call would slow down the garbage collector. */
+const CHECK = Symbol('check');
 
-const MEMBERS: PropertyDescriptorMap = {
+type CheckedSignal = AbortSignal & { [CHECK]?: () => unknown };
+
+const MEMBERS = {
   aborted: {
     configurable: true,
-    get(this: AbortSignal): boolean {
-      if (!isAborted(this)) checks.get(this)?.();
+    get(this: CheckedSignal): boolean {
+      if (!isAborted(this)) this[CHECK]?.();
       return isAborted(this);
     },
   },
@@ -15,15 +18,19 @@ const MEMBERS: PropertyDescriptorMap = {
       if (this.aborted) throw this.reason;
     },
   },
-};
+} satisfies PropertyDescriptorMap;
 
 /**
  * Makes `aborted` and `throwIfAborted()` first call `check`, which aborts the signal if its hold has run out. Timers
  * do not fire while the event loop is blocked, so work in blocking steps would otherwise never see the abort.
+ *
+ * @param signal - one that leasehold has created
  */
-export function checkClockOnRead(signal: AbortSignal, check: () => unknown): void {
-  checks.set(signal, check);
-  Object.defineProperties(signal, MEMBERS);
+export function checkClockOnRead(signal: CheckedSignal, check: () => unknown): void {
+  signal[CHECK] = check;
+  // `defineProperties()` takes almost twice as long.
+  Object.defineProperty(signal, 'aborted', MEMBERS.aborted);
+  Object.defineProperty(signal, 'throwIfAborted', MEMBERS.throwIfAborted);
 }
 
 function isAborted(signal: AbortSignal): boolean {

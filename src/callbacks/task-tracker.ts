@@ -1,4 +1,5 @@
 import { Deque } from '../util/deque.ts';
+import { joined } from '../util/joined.ts';
 import { enclosing, runEnclosedBy } from './enclosing.ts';
 
 /** A call such as `run()`, for which `close()` waits: from its wait for the hold until its release. */
@@ -7,7 +8,7 @@ export interface TrackedCall {
   readonly what: string;
   readonly of: TaskTracker;
   /** Removes the call from the running ones. Returns false if it was removed before. */
-  remove?: () => boolean;
+  remove: (() => boolean) | undefined;
   /** The number of locks and leader terms that this callback has acquired and has not lost. */
   holds: number;
   /**
@@ -21,7 +22,8 @@ export interface TrackedCall {
   waits?: Set<Wait>;
 }
 
-type Callback = Pick<AbortController, 'signal'>;
+/** The scopes of one callback. */
+type Callback = readonly Pick<AbortController, 'signal'>[];
 
 /** A call of a lock or a semaphore, for which an enclosing callback may be waiting. */
 export interface Wait {
@@ -61,7 +63,7 @@ export class TaskTracker {
   /** The calls whose callbacks still run although their signals have aborted. */
   get names(): readonly string[] {
     const stuck = [...this.#running].filter(({ callbacks }) =>
-      [...callbacks].some(({ signal }) => signal.aborted),
+      [...callbacks].flat().some(({ signal }) => signal.aborted),
     );
     return [...new Set(stuck.map(({ what }) => what))];
   }
@@ -71,6 +73,7 @@ export class TaskTracker {
     const work: TrackedCall = {
       what,
       of: this,
+      remove: undefined,
       callbacks: new Deque(),
       holds: 0,
       isOver: false,
@@ -81,11 +84,11 @@ export class TaskTracker {
     work.remove = this.#running.push(work);
     this.#unfinished += 1;
     try {
-      return await runEnclosedBy({ calls: [...outer, work] }, task);
+      return await runEnclosedBy({ calls: joined(outer, [work]) }, task);
     } finally {
       this.leave(work);
       this.#unfinished -= 1;
-      if (this.#unfinished === 0) for (const resolve of this.#onFinished.splice(0)) resolve();
+      if (this.#unfinished === 0) while (this.#onFinished.length > 0) this.#onFinished.shift()?.();
     }
   }
 

@@ -41,20 +41,17 @@ type LazyMarker<T> = 0 extends 1 & T
 export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**
- * Runs a callback, and throws if the callback returns a lazy result such as a generator. The lock is released when the
- * callback resolves, so the caller would read a lazy result without the lock.
+ * Throws if a callback has returned a lazy result such as a generator. The lock is released when the callback resolves,
+ * so the caller would read a lazy result without the lock.
  *
- * @returns the result of `work`
- * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if `work` returns a generator or a stream, which is
- *   then closed, or a cold Observable
+ * @throws LeaseholdError `INVALID_ARGUMENT` for a generator or a stream, which is then closed, or a cold Observable
  */
-export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
-  const result = await work();
-  if (typeof result !== 'object' || result === null) return result;
+export function checkResult(result: unknown): void {
+  if (typeof result !== 'object' || result === null) return;
   // This also rejects `of(value)`, which cannot be told from `defer(work)`.
   if (unlessThrown(() => isColdObservable(result))) throw invalid(OBSERVABLE_PROBLEM);
   const unread = describeLazy(result);
-  if (unread === undefined) return result;
+  if (unread === undefined) return;
   void close(result as LazyResult);
   throw invalid(
     `the work has returned ${unread}, which is lazy, and would be read after your callback has ended and released its lock or leadership: read it inside of the callback, such as "for await (const row of rows()) await send(row)", or return "Array.fromAsync(rows())"`,

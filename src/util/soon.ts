@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers';
  */
 const nextTick = process.nextTick.bind(process);
 const immediate = setImmediate;
+const resolved = Promise.resolve();
 
 /** Calls `task` after the event loop has read all sockets that have data. */
 export function afterReads(task: () => void): void {
@@ -18,5 +19,5 @@ export function onNextTick(task: () => void): void {
 
 /** Calls `task` in a microtask. Avoids `queueMicrotask`, which test frameworks may replace. */
 export function soon(task: () => void): void {
-  void Promise.resolve().then(task);
+  void resolved.then(task);
 }

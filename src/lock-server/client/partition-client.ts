@@ -263,16 +263,17 @@ export class PartitionClient {
     }
   }
 
-  async release(hold: Hold<LockAttempt>): Promise<void> {
+  release(hold: Hold<LockAttempt>): Promise<void> {
     const attempt = hold.entry;
     if (!attempt.holds.delete(hold)) {
       // The lock was already lost. End its grace period early only if the `run()` callback has returned, because
       // nothing else proves that the work has stopped.
       if (hold.callbacks.isOver) this.#gracePeriods.end(hold);
-      return;
+      return Promise.resolve();
     }
-    const confirmed = await this.#leave(attempt);
-    if (confirmed !== undefined) hold.reportReleased(confirmed);
+    return (
+      this.#leave(attempt)?.then((confirmed) => hold.reportReleased(confirmed)) ?? Promise.resolve()
+    );
   }
 
   async downgrade(hold: Hold<LockAttempt>): Promise<Hold<LockAttempt> | undefined> {
@@ -497,9 +498,9 @@ export class PartitionClient {
       // During shutdown, limit the wait for a server that may be down.
       const cancel = this.#isClosing
         ? this.clock.schedule(CLOSE_TIMEOUT_MS, () => resolve(false))
-        : (): void => undefined;
+        : undefined;
       attempt.onFinished = (confirmed) => {
-        cancel();
+        cancel?.();
         resolve(confirmed);
       };
     });

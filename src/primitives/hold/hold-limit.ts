@@ -16,7 +16,9 @@ export class HoldLimit {
   /** @param onExpiry - runs in the async context of this call */
   constructor(clock: Clock, onExpiry: () => void) {
     this.#clock = clock;
-    this.#onExpiry = AsyncResource.bind(onExpiry);
+    // `AsyncResource.bind()` takes 20 times as long.
+    const context = new AsyncResource('leasehold');
+    this.#onExpiry = () => context.runInAsyncScope(onExpiry);
   }
 
   /** Reads the clock, because the timer may fire late. */

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { CallbackScope } from '../../../src/callbacks/callback-scope.ts';
 import type { Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { addSharedListener, removeSharedListener } from '../../../src/util/abort-listeners.ts';
@@ -84,3 +85,40 @@ test('a listener runs in the context of the abort, and a linked signal in that o
   storage.run('abort', () => stop.abort());
   expect(seen).toEqual(['first', 'second', 'abort']);
 });
+
+test.each<[string, (client: Leasehold, signal: AbortSignal) => Promise<unknown>]>([
+  ['a lock', (client, signal) => client.lock('x').run((held) => held.signal.aborted, { signal })],
+  [
+    'a lock of a lock server',
+    (client, signal) =>
+      client
+        .server('s')
+        .lock('x')
+        .run((held) => held.signal.aborted, { signal }),
+  ],
+  [
+    'several locks',
+    (client, signal) => client.lockAll(['x', 'y']).run((held) => held.signal.aborted, { signal }),
+  ],
+])('run() of %s accepts a frozen signal, and adds no property to another one', async (_, run) => {
+  await using cluster = new TestCluster();
+  cluster.server('s');
+  const { leasehold } = cluster.process('a');
+  const [frozen, open] = [signalInUse(), signalInUse()];
+  const keys = Reflect.ownKeys(open);
+  expect(await cluster.settled(run(leasehold, Object.freeze(frozen)))).toBe(false);
+  expect(await cluster.settled(run(leasehold, open))).toBe(false);
+  expect(Reflect.ownKeys(open)).toEqual(keys);
+});
+
+test('a scope accepts a frozen signal as its parent', () => {
+  const signal = Object.freeze(AbortSignal.abort(new Error('stop')));
+  expect(new CallbackScope({ valid: true }, [{ signal }]).signal.reason).toBe(signal.reason);
+});
+
+/** Node itself adds properties to a signal at its first listener. */
+function signalInUse(): AbortSignal {
+  const { signal } = new AbortController();
+  signal.addEventListener('abort', () => undefined);
+  return signal;
+}
