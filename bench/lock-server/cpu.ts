@@ -4,7 +4,7 @@ import { median } from '../../harness/util/statistics.ts';
 import { newestRelease } from '../support/newest-release.ts';
 import type { Figure } from '../support/report.ts';
 import type { Testbed } from '../support/testbed.ts';
-import type { Call } from './cpu-worker.ts';
+import type { Call, Cost } from './cpu-worker.ts';
 import { Servers } from './servers.ts';
 
 const rounds = 15;
@@ -15,12 +15,13 @@ const durationMs = 350;
 const CALLS = new Map<Call, string>([
   ['acquire', 'a free lock by acquire()'],
   ['run', 'a free lock by run()'],
+  ['signal', 'a free lock by run() with its signal'],
   ['local-acquire', 'a local handover by acquire()'],
   ['local-run', 'a local handover by run()'],
 ]);
 
 /**
- * Measures the client's CPU time per lock with 100 callers: for free locks of a lock server, and for a Lease that passes
+ * Measures the client's CPU time and allocation per lock with 100 callers: for free locks of a lock server, and for a Lease that passes
  * between the callers. Compares it with the newest release, and `run()` with `acquire()`. All of them take turns.
  */
 export async function cpu(testbed: Testbed): Promise<Figure[]> {
@@ -31,21 +32,31 @@ export async function cpu(testbed: Testbed): Promise<Figure[]> {
   const own = await start(join(import.meta.dirname, '../..'));
   const released = await start(release.directory);
   const samples = [...CALLS.keys()].flatMap((call) =>
-    [own, released].map((worker) => ({ call, worker, times: [] as number[] })),
+    [own, released].map((worker) => ({ call, worker, costs: [] as Cost[] })),
   );
   for (let round = 0; round < rounds; round += 1) {
-    for (const { call, worker, times } of round % 2 === 0 ? samples : samples.toReversed()) {
-      const time = await worker.call<number>('cpuTime', { call, durationMs });
-      if (round >= warmUpRounds) times.push(time);
+    for (const { call, worker, costs } of round % 2 === 0 ? samples : samples.toReversed()) {
+      const cost = await worker.call<Cost>('cost', { call, durationMs });
+      if (round >= warmUpRounds) costs.push(cost);
     }
   }
-  const timeOf = (call: Call, worker = own): number =>
-    median(samples.find((one) => one.call === call && one.worker === worker)?.times ?? []);
+  const medianOf = (key: keyof Cost, call: Call, worker: Worker): number => {
+    const { costs = [] } = samples.find((one) => one.call === call && one.worker === worker) ?? {};
+    return median(costs.map((cost) => cost[key]));
+  };
+  const timeOf = (call: Call, worker = own): number => medianOf('microseconds', call, worker);
+  const kilobytesOf = (call: Call, worker = own): number => medianOf('bytes', call, worker) / 1_000;
   const overRelease = ([call, what]: [Call, string]): Figure => ({
     name: `cpu/${call}`,
     value: timeOf(call) / timeOf(call, released),
     atMost: 1.05,
     meaning: `CPU time of ${what}: ${timeOf(call).toFixed(1)} µs over ${timeOf(call, released).toFixed(1)} of ${release.version}`,
+  });
+  const allocation = ([call, what]: [Call, string]): Figure => ({
+    name: `allocation/${call}`,
+    value: kilobytesOf(call) / kilobytesOf(call, released),
+    atMost: 1.05,
+    meaning: `allocation for ${what}: ${kilobytesOf(call).toFixed(1)} KB over ${kilobytesOf(call, released).toFixed(1)} of ${release.version}`,
   });
   const overAcquire = (run: Call, acquire: Call): Figure => ({
     name: `${run}/acquire`,
@@ -54,6 +65,7 @@ export async function cpu(testbed: Testbed): Promise<Figure[]> {
   });
   return [
     ...[...CALLS].map(overRelease),
+    ...[...CALLS].map(allocation),
     overAcquire('run', 'acquire'),
     overAcquire('local-run', 'local-acquire'),
   ];

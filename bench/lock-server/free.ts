@@ -4,6 +4,7 @@ import type { Figure } from '../support/report.ts';
 import type { Testbed } from '../support/testbed.ts';
 import { median, monotonic, quantile, sum } from '../../harness/util/statistics.ts';
 import type { Worker } from '../../harness/process/worker.ts';
+import type { LockCall } from './calls.ts';
 import { startRedisTls } from './redis-tls.ts';
 import { Servers } from './servers.ts';
 import { startClient } from '../peers/peer-worker.ts';
@@ -15,66 +16,98 @@ const pairs = 1_500;
 const crowdMilliseconds = 700;
 const coresMilliseconds = 3_000;
 
-interface Samples {
+/** One client process, and its samples. */
+interface System {
+  readonly worker: Worker;
   readonly times: number[];
   readonly rates: number[];
 }
 
+/** A client of Redis, once with each setting of ioredis. Which of them is faster depends on the machine and the load. */
+interface Peer {
+  readonly name: string;
+  readonly plain: System;
+  readonly pipelined: System;
+}
+
 /**
- * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares three setups: one Redis, one
- * lock server, and two lock servers. Two lock servers are the recommended minimum. One server is also measured by `run()`.
+ * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares one lock server, and the
+ * recommended minimum of two, with two bare commands of Redis. Also compares `run()` with redlock's `using()`.
  */
 export async function free(testbed: Testbed): Promise<Figure[]> {
   await using single = await Servers.start(testbed, 'free', 1);
   await using pair = await Servers.start(testbed, 'free-pair', 2);
   const { server: redis, authority } = await startRedisTls();
   await using _ = redis;
-  const ours = await single.worker('free-worker.ts');
-  const byRun = await single.worker('free-worker.ts', { LEASEHOLD_BENCH_CALL: 'run' });
-  const ofPair = await pair.worker('free-worker.ts');
-  const theirs = startClient(redis, '../lock-server/redis-free-worker.ts', {
-    PEER_AUTHORITY: authority,
-  });
-  const [plain, plainPair] = [await plainClient(testbed, 1), await plainClient(testbed, 2)];
-  const systems = [ours, byRun, ofPair, theirs, plain, plainPair];
-  const samples = new Map<Worker, Samples>(
-    systems.map((worker) => [worker, { times: [], rates: [] }]),
-  );
+  const own = async (servers: Servers, call: LockCall): Promise<System> =>
+    systemOf(await servers.worker('free-worker.ts', { LEASEHOLD_BENCH_CALL: call }));
+  const peer = (name: string, call: 'bare' | 'using'): Peer => {
+    const start = (pipelining: 'true' | 'false'): System =>
+      systemOf(
+        startClient(redis, '../lock-server/redis-free-worker.ts', {
+          PEER_AUTHORITY: authority,
+          PEER_CALL: call,
+          PEER_PIPELINING: pipelining,
+        }),
+      );
+    return { name, plain: start('false'), pipelined: start('true') };
+  };
+  const [ours, ofPair] = [await own(single, 'acquire'), await own(pair, 'acquire')];
+  const [byRun, withSignal] = [await own(single, 'run'), await own(single, 'signal')];
+  const [bare, using] = [peer('redis', 'bare'), peer('redlock', 'using')];
+  const theirs = [bare, using].flatMap(({ plain, pipelined }) => [plain, pipelined]);
+  const baseline = systemOf(await plainClient(testbed, 1));
+  const baselinePair = systemOf(await plainClient(testbed, 2));
+  await takeTurns([ours, byRun, withSignal, ofPair, ...theirs, baseline, baselinePair]);
+  await Promise.all(theirs.map(({ worker }) => worker.stop()));
+  return [
+    ...compare(ours, bare, '', 'one server', 1.37),
+    await coresInUse(ours.worker, single),
+    ...compare(byRun, bare, '-run', 'one server, by run()'),
+    ...compare(withSignal, using, '', 'one server, by run() with its signal and by using()'),
+    ...compare(ofPair, bare, '-2', 'two servers', 1.52),
+    ...compare(baseline, bare, '-plain', 'baseline with only the messages, one server'),
+    ...compare(baselinePair, bare, '-plain-2', 'baseline with only the messages, two servers'),
+  ];
+}
+
+function systemOf(worker: Worker): System {
+  return { worker, times: [], rates: [] };
+}
+
+async function takeTurns(systems: readonly System[]): Promise<void> {
   for (let round = 0; round < rounds; round += 1) {
-    for (const worker of round % 2 === 0 ? systems : systems.toReversed()) {
-      const times = await worker.call<number[]>('oneByOne', pairs);
-      const rate = await worker.call<number>('crowd', crowdMilliseconds);
+    for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
+      const times = await system.worker.call<number[]>('oneByOne', pairs);
+      const rate = await system.worker.call<number>('crowd', crowdMilliseconds);
       if (round < warmUpRounds) continue;
-      samples.get(worker)?.times.push(...times);
-      samples.get(worker)?.rates.push(rate);
+      system.times.push(...times);
+      system.rates.push(rate);
     }
   }
-  await theirs.stop();
-  const cores = await coresInUse(ours, single);
-  const of = (worker: Worker): Samples => samples.get(worker) ?? { times: [], rates: [] };
-  const other = of(theirs);
-  const timesOf = ({ times }: Samples): string =>
+}
+
+/** Each figure uses the setting of the peer that was faster for it. */
+function compare(own: System, peer: Peer, suffix: string, how: string, atMost?: number): Figure[] {
+  const { plain, pipelined } = peer;
+  const quickest = median(plain.times) <= median(pipelined.times) ? plain : pipelined;
+  const busiest = median(plain.rates) >= median(pipelined.rates) ? plain : pipelined;
+  const settingOf = (system: System): string => (system === plain ? 'not pipelined' : 'pipelined');
+  const timesOf = ({ times }: System): string =>
     `${median(times).toFixed(3)} ms (p99 ${quantile(times, 0.99).toFixed(2)})`;
-  const figuresOf = (own: Samples, suffix: string, servers: string, atMost?: number): Figure[] => [
-    {
-      name: `free/redis${suffix}`,
-      value: median(own.times) / median(other.times),
-      atMost,
-      meaning: `a free lock taken and released by one caller, ${servers}: ${timesOf(own)} over ${timesOf(other)}`,
-    },
-    {
-      name: `callers100/redis${suffix}`,
-      value: median(own.rates) / median(other.rates),
-      meaning: `free locks per second with 100 callers in one process: ${median(own.rates).toFixed(0)} over ${median(other.rates).toFixed(0)}`,
-    },
-  ];
+  const rateOf = ({ rates }: System): string => median(rates).toFixed(0);
   return [
-    ...figuresOf(of(ours), '', 'one server', 1.37),
-    cores,
-    ...figuresOf(of(byRun), '-run', 'one server, by run()'),
-    ...figuresOf(of(ofPair), '-2', 'two servers', 1.52),
-    ...figuresOf(of(plain), '-plain', 'baseline with only the messages, one server'),
-    ...figuresOf(of(plainPair), '-plain-2', 'baseline with only the messages, two servers'),
+    {
+      name: `free/${peer.name}${suffix}`,
+      value: median(own.times) / median(quickest.times),
+      atMost,
+      meaning: `a free lock taken and released by one caller, ${how}: ${timesOf(own)} over ${timesOf(quickest)}, ${settingOf(quickest)}`,
+    },
+    {
+      name: `callers100/${peer.name}${suffix}`,
+      value: median(own.rates) / median(busiest.rates),
+      meaning: `free locks per second with 100 callers in one process: ${rateOf(own)} over ${rateOf(busiest)}, ${settingOf(busiest)}`,
+    },
   ];
 }
 
