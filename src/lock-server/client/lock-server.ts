@@ -1,5 +1,4 @@
 import { invalid, type LeaseholdError } from '../../util/errors.ts';
-import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { isPermits } from '../../protocol/permits.ts';
 import type { Deps } from '../../util/deps.ts';
@@ -16,6 +15,7 @@ import type { QueryResponses } from '../server/queries.ts';
 import { numberText } from '../../util/arguments.ts';
 import type { Reachability, Service } from './service.ts';
 import type { LockSpec } from './lock-attempt.ts';
+import { rejectUnsupported } from './options.ts';
 import type { Message } from '../../util/message.ts';
 
 const MAX_NAME_LENGTH = 1_024;
@@ -42,13 +42,13 @@ export class LockServer {
 
   /** Returns the lock with this name, like {@link Leasehold.lock}. */
   lock(name: string, options: { readonly lockDelay?: undefined } = {}): Lock {
-    rejectLockDelay(options);
+    rejectUnsupported(options);
     return this.#wrap(this.#lock(name, 'exclusive'));
   }
 
   /** Returns the read-write lock with this name, like {@link Leasehold.readWriteLock}. */
   readWriteLock(name: string, options: { readonly lockDelay?: undefined } = {}): ReadWriteLock {
-    rejectLockDelay(options);
+    rejectUnsupported(options);
     const [read, write] = [this.#lock(name, 'shared'), this.#lock(name, 'exclusive')];
     return this.#wrap(new ReadWriteLock(name, this.#wrap(read), this.#wrap(write), this.name));
   }
@@ -58,7 +58,7 @@ export class LockServer {
    * permits.
    */
   semaphore(name: string, options: { readonly permits: number }): Semaphore {
-    rejectLockDelay(options as SemaphoreOptions);
+    rejectUnsupported(options as SemaphoreOptions);
     const { permits } = options;
     if (!isPermits(permits)) {
       throw invalid(`a semaphore must have 1 to 1,000,000 permits, not ${numberText(permits)}`);
@@ -155,13 +155,6 @@ class ServerLockBackend implements LockBackend, Granter {
 function validateName(name: string): string {
   if (typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH) return name;
   throw invalid('a name must be a string of 1 to 1,024 characters');
-}
-
-function rejectLockDelay({ lockDelay }: Pick<SemaphoreOptions, 'lockDelay'>): void {
-  if (lockDelaySeconds(lockDelay) === undefined) return;
-  throw invalid(
-    'locks of a lock server have no lockDelay: leave it out, or use a Lease-based lock from leasehold.lock()',
-  );
 }
 
 function cannotResize(): Promise<void> {
