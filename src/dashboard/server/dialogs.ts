@@ -234,10 +234,10 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
     case 'unreserve':
       return endReservation(run, action);
     case 'rewind':
-      return runPause(target, { ...flags, rewind: true }, false);
+      return runPause(target, { ...flags, rewind: true }, 'resume');
     case 'pause':
     case 'resume':
-      return runPause(target, { ...flags, reason }, repair === 'pause');
+      return runPause(target, { ...flags, reason }, repair);
     case 'trigger':
       return runTrigger(target, { ...flags, tick, allUnfinished });
     case 'withdraw':

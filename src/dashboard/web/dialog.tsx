@@ -221,7 +221,7 @@ function useRepair(action: Action) {
   };
   const whileBusy = async (
     work: (isCurrent: () => boolean) => Promise<void>,
-    isConfirmation = false,
+    { isConfirmation = false } = {},
   ): Promise<void> => {
     const mine = generation.current;
     const isCurrent = (): boolean => generation.current === mine;
@@ -260,11 +260,14 @@ function useRepair(action: Action) {
         setQuestion(next);
       }),
     confirm: (id: string, values: Values): void =>
-      void whileBusy(async (isCurrent) => {
-        open.current = undefined;
-        const next = await request<RepairOutcome>(['repairs', id], { isYes: true, values });
-        if (isCurrent()) setOutcome(next);
-      }, true),
+      void whileBusy(
+        async (isCurrent) => {
+          open.current = undefined;
+          const next = await request<RepairOutcome>(['repairs', id], { isYes: true, values });
+          if (isCurrent()) setOutcome(next);
+        },
+        { isConfirmation: true },
+      ),
   };
 }
 

@@ -66,8 +66,7 @@ export class Locks {
   semaphore(
     original: string,
     permits: number,
-    lockDelay?: number,
-    mustKeepLimit = false,
+    { lockDelay, mustKeepLimit = false }: Pick<HoldSpec, 'lockDelay' | 'mustKeepLimit'> = {},
   ): Semaphore {
     const name = leaseName(original);
     const backend = this.#backend(name, { mode: 'permit', of: permits, lockDelay, mustKeepLimit });

@@ -108,7 +108,7 @@ it("a timeout names the caller's own limit if the holders allow more", async () 
 
 describe('a command', () => {
   const command = (process: VirtualProcess, permits: number): Semaphore =>
-    process.locks.semaphore('gpus', permits, undefined, true);
+    process.locks.semaphore('gpus', permits, { mustKeepLimit: true });
 
   it.each(['acquire', 'tryAcquire'] as const)(
     "fails in %s if its number is below a live holder's, although it would fit",

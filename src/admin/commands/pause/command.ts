@@ -27,6 +27,6 @@ export function addPauseCommand(program: Command): void {
     .option('--reason <text>', 'a reason to show to other users');
   addRepair(command, MANUAL, [], async () => {
     const { runPause } = await import('./run.ts');
-    return (name, flags: PauseFlags) => runPause(name, flags, true);
+    return (name, flags: PauseFlags) => runPause(name, flags, 'pause');
   });
 }

@@ -35,7 +35,7 @@ export function addResumeCommand(program: Command): void {
     [['81', 'nothing was changed: somebody else has resized the lock meanwhile']],
     async () => {
       const { runPause } = await import('./run.ts');
-      return (name, flags: PauseFlags) => runPause(name, flags, false);
+      return (name, flags: PauseFlags) => runPause(name, flags, 'resume');
     },
   );
 }
