@@ -42,6 +42,8 @@ export interface Entry {
   readonly text: string;
 }
 
+export type SessionRef = Pick<Entry, 'session' | 'sessionUid'>;
+
 export const FORMAT_VERSION = 1;
 const MAX_TTL = 2_147_483_647;
 /**

@@ -9,6 +9,7 @@ import { startOperator } from './operator.ts';
 export const FLEETS = [
   'client-go',
   'leaders',
+  'leader-locks',
   'holders',
   'callers',
   'operator',
@@ -27,6 +28,7 @@ export async function startFleet(
     case 'client-go':
       return [await startClientGo(stack, options)];
     case 'leaders':
+    case 'leader-locks':
     case 'holders':
       return [await startClients(stack, fleet, options)];
     case 'callers':

@@ -47,6 +47,11 @@ async function keep(client: Client, hold: Hold, minValidMs = 0): Promise<void> {
 const WORKLOADS = {
   leaders: (leasehold, client) =>
     leasehold.election(client.lease).run((term) => keep(client, term), client.runOptions),
+  'leader-locks': (leasehold, client) =>
+    leasehold.election(client.lease).run(({ signal }) => {
+      const lock = leasehold.lock(`${client.lease}-rows`);
+      return lock.run((held) => keep(client, held), { signal });
+    }, client.runOptions),
   holders: (leasehold, client) =>
     leasehold.lock(client.lease).run((held) => keep(client, held), client.runOptions),
   'long-ttl': (leasehold, client) =>

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { LEADER_SESSION_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import { serve } from '../../../src/lock-server/server/serve.ts';
@@ -289,6 +290,18 @@ test('the guard lets a closing leader add the `leasehold.dev/stood` annotation, 
   const { annotations } = (await guarded.read('rolled'))?.metadata ?? {};
   expect(annotations).not.toHaveProperty(['leasehold.dev/stood']);
   await b.leasehold.close();
+});
+
+test('the guard lets a leader name its session, and lets its release remove that annotation', async () => {
+  const { leasehold } = await join(victim);
+  const named = async () =>
+    (await guarded.read('named'))?.metadata.annotations?.[LEADER_SESSION_ANNOTATION];
+  await leasehold.lock('of-the-leader').acquire();
+  const term = await leasehold.election('named', { ...LONG_TERM, retryPeriod: '300ms' }).acquire();
+  await until(named, (session) => session !== undefined);
+  await term.resign();
+  expect(await named()).toBeUndefined();
+  await leasehold.close();
 });
 
 test("a dead leader is replaced once its Lease has expired by the server's clock", async () => {

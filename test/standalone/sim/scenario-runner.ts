@@ -14,6 +14,8 @@ import { shutDownAndCheck, within } from './scenarios/ending.ts';
 export interface ScenarioConfig extends Omit<FaultOptions, 'crashed'>, Omit<SpawnOptions, 'ttls'> {
   readonly locks: readonly string[];
   readonly elections: readonly string[];
+  /** The locks that only leaders take. */
+  readonly leaderLocks?: readonly string[];
   /** How many processes there are at any time. */
   readonly processes: number;
   /** The probability that a lock is acquired in shared mode. */
@@ -99,7 +101,7 @@ export class ScenarioRunner {
   /** Starts a process and its workers. */
   #startProcess(): void {
     const dice = this.#dice;
-    const { locks, elections } = this.#config;
+    const { locks, elections, leaderLocks } = this.#config;
     const process = this.#spawner.next();
     const actor = { world: this.#world, process, dice };
     const isRunning = (): boolean => this.#working;
@@ -111,7 +113,7 @@ export class ScenarioRunner {
       }
     }
     for (const election of elections) {
-      life.push(runCandidate(actor, election, isRunning));
+      life.push(runCandidate(actor, election, isRunning, leaderLocks));
     }
     for (const living of life) living.catch((error: unknown) => this.#world.fail(error));
     this.#processes.set(process, life);
@@ -147,7 +149,8 @@ export class ScenarioRunner {
   async #checkLocksRecoverable(): Promise<void> {
     const world = this.#world;
     const last = world.process('last', { ttl: 3 });
-    for (const lock of this.#config.locks) {
+    const { locks, leaderLocks = [] } = this.#config;
+    for (const lock of [...locks, ...leaderLocks]) {
       const taken = last.acquire(lock).then((held) => held.release());
       await within(world, DRAIN_TIMEOUT_MS, `somebody gets ${lock} from the dead`, taken);
       if (world.store.peek(lock)) throw new Violation('left-behind', `the lock ${lock}`);

@@ -10,6 +10,7 @@ const SCENARIOS = [
   'cache-stalls',
   'deaths',
   'finalizers',
+  'leader-locks',
   'outages',
   'operator',
   'pod-locks',

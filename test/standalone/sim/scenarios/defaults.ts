@@ -88,6 +88,15 @@ export const failovers = stagedScenario('failovers', {
   faults: { ...COMMON_FAULTS, ...PARTIAL_OUTAGES, ...FAILOVERS },
 });
 
+/** Only the leader takes the lock, so a standby first observes the holder's session when the leader falls silent. */
+export const leaderLocks = stagedScenario('leader-locks', {
+  ...BASE_CONFIG,
+  locks: [],
+  elections: ['controller'],
+  leaderLocks: ['x'],
+  faults: { ...COMMON_FAULTS, ...PARTIAL_OUTAGES },
+});
+
 /** The watch cache of an API server stalls for up to 30 s, among the other faults. */
 export const cacheStalls = stagedScenario('cache-stalls', {
   ...BASE_CONFIG,

@@ -11,6 +11,7 @@ import {
   DEFAULT_SCENARIOS,
   failovers,
   finalizers,
+  leaderLocks,
   limits,
   rests,
 } from './defaults.ts';
@@ -38,6 +39,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   finalizers,
   fullQueue,
   jobs,
+  leaderLocks,
   limits,
   operator,
   outages,

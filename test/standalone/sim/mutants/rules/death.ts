@@ -30,6 +30,19 @@ export const death: Rules = {
     ],
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
+  'session-expires-with-term': {
+    section: 'docs/protocol/primitives.md#the-leaders-session',
+    without:
+      'A standby takes the session of a silent leader for expired, and revokes it while the leader relies on its locks.',
+    file: 'src/session/liveness/watched-session.ts',
+    find: 'void this.#view.read({ signal });',
+    replace: `
+      void this.#api.get(this.name, { signal }).then((read) => {
+        if (read.kind === 'done') this.#observation.observe(heartbeat(read.body, this.uid), now - 60_000);
+      });
+    `,
+    shownBy: { scenario: 'leader-locks', seeds: [1, 30] },
+  },
   'revoke-without-version': {
     section: 'docs/protocol/sessions.md#death',
     without:
