@@ -38,6 +38,19 @@ for (const [name, installation, description] of [
   );
 }
 
+/** Returns the statements with which the script's error says to make room for it. */
+function remedyOf(install: () => string): string {
+  try {
+    install();
+  } catch (error) {
+    const [, statements] =
+      /outdated procedures: run (.+) this script; and your GRANTs$/m.exec(String(error)) ?? [];
+    if (statements) return statements;
+    throw error;
+  }
+  throw new Error('the script has not stopped');
+}
+
 function defineTests(product: string, installation: Installation): void {
   let server: PeerServer;
   const options = (user?: string): string[] => [
@@ -56,6 +69,16 @@ function defineTests(product: string, installation: Installation): void {
       `begin; call leasehold_fence('prices', ${token}); update prices set price = 2; commit`,
       user,
     );
+
+  /** Installs a script over the procedures for 64-bit tokens. On MySQL, that takes the steps of its error message. */
+  function upgrade(text: string, user?: string): string {
+    if (product === 'MySQL')
+      sql(
+        remedyOf(() => install(text, user)),
+        user,
+      );
+    return install(text, user);
+  }
 
   function connect(): Program {
     const program = Program.spawn(
@@ -214,7 +237,7 @@ function defineTests(product: string, installation: Installation): void {
       }
     });
 
-    it("upgrades a database from the previous version's SQL script, and keeps the tokens, triggers and privileges", async () => {
+    it("upgrades a database from the previous version's SQL script, and keeps the tokens and triggers", async () => {
       install(releasedScript('mysql'));
       sql(`drop user if exists app; create user app; grant select, update on shop.* to app;
         grant execute on procedure leasehold_fence to app; insert into account values (1, 1)`);
@@ -227,7 +250,9 @@ function defineTests(product: string, installation: Installation): void {
       await running.printed(/has\t2/);
 
       const text = await script('mysql');
-      for (const run of [text, text]) expect(install(run)).toBe('');
+      expect(upgrade(text)).toBe('');
+      if (product === 'MySQL') sql(grantsOfGuide('MySQL'));
+      expect(install(text)).toBe('');
       expect(() => writePrice('81240', 'app')).toThrow('81240: 81252 has been used since');
       expect(() => sql('update prices set price = 3')).toThrow(NO_TOKEN);
       running.write(transaction(3));
@@ -248,7 +273,7 @@ function defineTests(product: string, installation: Installation): void {
     writePrice(LARGE_TOKENS.current);
     expect(sql('select token from leasehold_fences')).toBe(String(2n ** 63n - 1n));
     const text = await script('mysql');
-    expect(install(text)).toContain('The token of lock prices was clamped to 64 bits.');
+    expect(upgrade(text)).toContain('The token of lock prices was clamped to 64 bits.');
     writePrice(LARGE_TOKENS.current);
     expect(() => writePrice(LARGE_TOKENS.stale)).toThrow('stale fencing token');
     expect(install(text)).toBe('');
@@ -260,7 +285,7 @@ function defineTests(product: string, installation: Installation): void {
     const transaction = `begin; call leasehold_fence('account-josé', 7); ${update}; commit`;
     install(releasedScript('mysql'));
     expect(sql(transaction)).toBe('2');
-    install(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
+    upgrade(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
     expect(sql(transaction)).toBe('3');
     expect(() => sql(update)).toThrow(`${NO_TOKEN} (lock account-josé)`);
   });
@@ -268,8 +293,56 @@ function defineTests(product: string, installation: Installation): void {
   it('can be installed by a user who has privileges on one database only', async () => {
     sql('create user migrator; grant all on shop.* to migrator');
     install(releasedScript('mysql').split('-- To allow writes')[0] ?? '', 'migrator');
-    install(await script('mysql'), 'migrator');
+    upgrade(await script('mysql'), 'migrator');
     writePrice(LARGE_TOKENS.current, 'migrator');
+  });
+
+  it('leaves the table protected if the script names a column that does not exist', async () => {
+    install(await script('mysql', '--table', 'prices'));
+    const misspelled = await script('mysql', '--table', 'prices', '--lock', 'prices-{none}');
+    expect(() => install(misspelled)).toThrow("Unknown column 'none'");
+    expect(() => sql('insert into prices values (3)')).toThrow(NO_TOKEN);
+  });
+
+  it("leaves the same procedures after the last release's script as in a new database", async () => {
+    const text = await script('mysql');
+    const procedures = (): string =>
+      sql(`select routine_name, routine_definition from information_schema.routines
+        where routine_schema = database() order by 1;
+        select specific_name, parameter_name, dtd_identifier from information_schema.parameters
+        where specific_schema = database() order by 1, ordinal_position`);
+    install(text);
+    const expected = procedures();
+    sql(uninstallStatements(text));
+    install(releasedScript('mysql-wide'));
+    install(text);
+    expect(procedures()).toBe(expected);
+  });
+
+  describe('given users who may create procedures, and execute only their own', () => {
+    beforeEach(() => {
+      sql(`set global log_bin_trust_function_creators = 1; drop user if exists one, two;
+        create user one, two;
+        grant select, insert, update, create, trigger, create routine, alter routine on shop.* to one, two`);
+      return () => void sql('set global log_bin_trust_function_creators = default');
+    });
+
+    it("a second user's script does not break the triggers of the first", async () => {
+      install(await script('mysql', '--table', 'prices'), 'one');
+      install(await script('mysql'), 'two');
+      writePrice('7', 'one');
+    });
+
+    // MariaDB replaces the procedures, so the second user owns them.
+    if (product !== 'MySQL') return;
+    it('the script stops before it creates triggers that cannot run', async () => {
+      const text = await script('mysql', '--table', 'prices');
+      install(text, 'one');
+      expect(() => install(text, 'two')).toThrow(
+        /execute command denied .*leasehold_require_fence/,
+      );
+      writePrice('7', 'one');
+    });
   });
 
   it('the SQL example in the docs rejects a large token that is 1 lower than the stored token', () => {
@@ -279,5 +352,47 @@ function defineTests(product: string, installation: Installation): void {
         execute recipe using @token, @token; select row_count()`);
     sql(`alter table account add ${definition}; insert into account (id) values (7)`);
     expect([LARGE_TOKENS.current, LARGE_TOKENS.stale].map(write)).toEqual(['1', '0']);
+  });
+
+  if (product !== 'MySQL') return;
+
+  it('with a binary log, the script of a user without SUPER fails and leaves the table protected', async () => {
+    const text = await script('mysql', '--table', 'prices');
+    install(text);
+    sql('create user owner; grant all on shop.* to owner');
+    expect(() => install(text, 'owner')).toThrow('log_bin_trust_function_creators');
+    expect(() => sql('insert into prices values (3)')).toThrow(NO_TOKEN);
+  });
+
+  describe('given the procedures for 64-bit tokens', () => {
+    beforeEach(() => void install(releasedScript('mysql')));
+
+    it.each([[[]], [['--table', 'prices']]])(
+      'the script %j stops before it changes anything, and its remedy works',
+      async (args) => {
+        sql(`drop user if exists app; create user app; grant select, update on shop.* to app;
+          ${grantsOfGuide('MySQL')}`);
+        const text = await script('mysql', ...args);
+        const remedy = remedyOf(() => install(text));
+        writePrice('7', 'app');
+        expect(sql('show create table leasehold_fences')).toContain('`token` bigint');
+
+        sql(remedy);
+        install(text);
+        sql(grantsOfGuide('MySQL'));
+        expect(() => writePrice('6', 'app')).toThrow('stale fencing token 6');
+        writePrice(LARGE_TOKENS.current, 'app');
+        expect(() => sql('update prices set price = 3', 'app')).toThrow(NO_TOKEN);
+      },
+    );
+
+    it.each(['leasehold_fence', 'leasehold_require_fence'])(
+      'the script still stops if only %s was dropped',
+      async (name) => {
+        const text = await script('mysql');
+        sql(`drop procedure ${name}`);
+        expect(() => install(text)).toThrow('outdated procedures');
+      },
+    );
   });
 }

@@ -2,14 +2,15 @@ import { expect, it } from 'vitest';
 import { startPostgres } from '../../../harness/databases/postgres.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
-import { GUIDE, pipe, script, uninstallStatements } from './fence-scripts.ts';
+import { grantsOfGuide, GUIDE, pipe, script, uninstallStatements } from './fence-scripts.ts';
 import { clientOptions, findMariadb, findMysql, startServer } from './mysql-servers.ts';
 
 type Dialect = 'postgres' | 'mysql';
 /** Runs the command-line client of a database with these further arguments, and throws at the first error. */
-type Client = (input: string, ...args: readonly string[]) => string;
+type Client = (user: 'owner' | 'app', input: string, ...args: readonly string[]) => string;
 
-const TITLE = 'the rollout in the fencing guide keeps old writers working until its last step';
+const TITLE =
+  "the fencing guide, followed by the schema's owner, keeps the application's own user writing";
 
 needs(POSTGRES).describe('PostgreSQL', () => {
   it(TITLE, async () => {
@@ -17,12 +18,13 @@ needs(POSTGRES).describe('PostgreSQL', () => {
     const options = [
       '--host=127.0.0.1',
       `--port=${String(server.port)}`,
-      '--username=postgres',
       '--tuples-only',
       '--set=ON_ERROR_STOP=1',
     ];
-    await expectSafeRollout('postgres', (input, ...args) =>
-      pipe('psql', [...options, ...args], input),
+    const setup = 'CREATE USER owner; CREATE USER app; CREATE DATABASE shop OWNER owner;';
+    pipe('psql', [...options, '--username=postgres'], setup);
+    await expectSafeRollout('postgres', (user, input, ...args) =>
+      pipe('psql', [...options, `--username=${user}`, ...args], input),
     );
   });
 });
@@ -36,16 +38,24 @@ for (const [name, installation] of [
     if (!installation) return;
     it(TITLE, async () => {
       await using server = await startServer(installation);
-      const options = [...clientOptions(server.port), '--skip-column-names'];
-      await expectSafeRollout('mysql', (input, ...args) =>
-        pipe(installation.client, [...options, ...args], input),
+      const run = (user: string, input: string, ...args: readonly string[]): string => {
+        const options = [...clientOptions(server.port, user), '--skip-column-names'];
+        return pipe(installation.client, [...options, ...args], input);
+      };
+      run(
+        'root',
+        `CREATE DATABASE shop; CREATE USER owner, app; GRANT ALL ON shop.* TO owner WITH GRANT OPTION;`,
       );
+      // Only MySQL has a binary log by default.
+      if (name === 'MySQL') run('root', findInStep(3, /SET GLOBAL [^`]+/)[0]);
+      await expectSafeRollout('mysql', run);
     });
   });
 }
 
 async function expectSafeRollout(dialect: Dialect, client: Client): Promise<void> {
-  const sql = (text: string): string => client(text, 'shop');
+  const sql = (text: string): string => client('app', text, 'shop');
+  const asOwner = (text: string): string => client('owner', text, 'shop');
   const oldCode = (): string => sql('UPDATE prices SET price = 2');
   const newCode = (token: string): string => sql(transactionOf(dialect).replace('81240', token));
   const price = (): string => sql('SELECT price FROM prices');
@@ -53,15 +63,16 @@ async function expectSafeRollout(dialect: Dialect, client: Client): Promise<void
     const command = new RegExp(`\\$ leasehold fence (${dialect}.*) \\| \\w+ (.*shop)`);
     const [, args = '', clientArgs = ''] = findInStep(step, command);
     const text = await script(...args.split(' '));
-    client(text, ...clientArgs.split(' '));
+    client('owner', text, ...clientArgs.split(' '));
     return text;
   };
-  client('CREATE DATABASE shop');
-  sql('CREATE TABLE prices (price int); INSERT INTO prices VALUES (1)');
+  asOwner(`CREATE TABLE prices (price int); INSERT INTO prices VALUES (1);
+    GRANT SELECT, UPDATE ON prices TO app`);
 
   // The new code cannot go first.
-  expect(() => newCode('20')).toThrow(/leasehold.* does not exist/);
+  expect(() => newCode('20')).toThrow(/leasehold.* does not exist|denied .*leasehold_fence/);
   await runCommandOf(1);
+  asOwner(grantsOfGuide(dialect === 'postgres' ? 'PostgreSQL' : 'MySQL'));
   oldCode();
   expect(price()).toBe('2');
 
@@ -72,15 +83,19 @@ async function expectSafeRollout(dialect: Dialect, client: Client): Promise<void
   expect(() => newCode('19')).toThrow('stale fencing token 19');
   expect(price()).toBe('2');
 
-  const lastScript = await runCommandOf(3);
-  expect(() => newCode('19')).toThrow('stale fencing token 19');
-  newCode('20');
-  expect(oldCode).toThrow('has shown no fencing token');
-  expect(price()).toBe('17');
+  // Step 3, and then the two scripts again, as after an upgrade of leasehold.
+  let lastScript = '';
+  for (const step of [3, 1, 3]) {
+    lastScript = await runCommandOf(step);
+    expect(() => newCode('19')).toThrow('stale fencing token 19');
+    newCode('20');
+    expect(oldCode).toThrow('has shown no fencing token');
+    expect(price()).toBe('17');
+  }
 
   // During a rollback, both versions write again.
   const [, comment = ''] = findInStep(3, /"(.+?)"/);
-  sql(uninstallStatements(lastScript.slice(lastScript.indexOf(comment))));
+  asOwner(uninstallStatements(lastScript.slice(lastScript.indexOf(comment))));
   newCode('21');
   oldCode();
   expect(price()).toBe('2');

@@ -30,11 +30,11 @@ export async function script(...args: readonly string[]): Promise<string> {
 
 /**
  * Returns the SQL that `leasehold fence` printed in the released commit b5bcb804. The first part is the output for
- * `--table prices`. The second part is the output for `--table account --lock 'account-{id}'`. Never edit the files in
- * `released/`.
+ * `--table prices`. The second part is the output for `--table account --lock 'account-{id}'`. `mysql-wide` is the
+ * output of 0.14.0 for `--table prices`, which takes tokens of any size. Never edit the files in `released/`.
  */
-export function releasedScript(database: 'postgres' | 'mysql'): string {
-  return readFileSync(new URL(`released/fence-${database}.sql`, import.meta.url), 'utf8');
+export function releasedScript(name: 'postgres' | 'mysql' | 'mysql-wide'): string {
+  return readFileSync(new URL(`released/fence-${name}.sql`, import.meta.url), 'utf8');
 }
 
 /** Extracts the uninstall statements from the comments of the scripts. */
