@@ -17,6 +17,15 @@ it.each([
   expect(term.fence).toBeGreaterThan(world.storedToken('term'));
 });
 
+it('the lock of a stored leader that names its session passes on without a second TTL', async () => {
+  const world = await RestoredWorld.open('leader-session');
+  const term = await world.settled(world.client.election('leader').acquire());
+  const [held, seconds] = await world.timed(world.client.lock('x').acquire());
+  expect(Math.floor(seconds)).toBe(7);
+  expect(term.fence).toBeGreaterThan(world.storedToken('term'));
+  expect(held.fence).toBeGreaterThan(world.storedToken('x'));
+});
+
 it('a stored last term is readable, and the next term begins without a TTL', async () => {
   const world = await RestoredWorld.open('last-term');
   expect(lastTerm(must(world.lease('leader')))).toMatchObject({ reason: 'stopped' });
