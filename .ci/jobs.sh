@@ -21,7 +21,7 @@ job weekly interop other-clients released-clients rules frameworks hosts newest-
 job nightly chaos chaos chaos-replicated restore
 job weekly soak soak
 job nightly sim-full sim-full
-job nightly sim-faults sim-availability sim-outages sim-recoveries sim-deaths sim-finalizers sim-reservations sim-failovers sim-leader-locks sim-tick-fates survival
+job nightly sim-faults sim-availability sim-outages sim-recoveries sim-deaths sim-finalizers sim-reservations sim-failovers sim-leader-locks sim-tick-fates survival job-promises
 job nightly sim-queues sim-busy sim-busy-permits sim-full-queue sim-crowd sim-extending sim-stalled sim-cache-stalls properties
 job weekly compare-full compare-full
 job weekly e2e-features e2e-full:features

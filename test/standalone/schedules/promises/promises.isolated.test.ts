@@ -267,7 +267,12 @@ const PROMISES: Record<string, (world: JobWorld) => Promise<void>> = {
   },
 };
 
-describe.each(Object.entries(ENTRY_POINTS))('a job under %s', (name, entryPoint) => {
+/** A loop wakes up each minute of these days, which takes long. So only `JOB_PROMISES=all` includes it. */
+const COLUMNS = Object.entries(ENTRY_POINTS).filter(
+  ([, { isPolled }]) => isPolled || process.env.JOB_PROMISES === 'all',
+);
+
+describe.each(COLUMNS)('a job under %s', (name, entryPoint) => {
   it.each(Object.entries(PROMISES))('%s', (_, check) => check(new JobWorld(entryPoint)));
 
   // The sidecar has no such option.
