@@ -1,7 +1,7 @@
-/** A property of the signal. A WeakMap entry for each call would slow down the garbage collector. */
+/** A hidden property of the signal. A WeakMap entry for each call would slow down the garbage collector. */
 const CHECK = Symbol('check');
 
-type CheckedSignal = AbortSignal & { [CHECK]?: () => unknown };
+type CheckedSignal = AbortSignal & { readonly [CHECK]?: () => unknown };
 
 const MEMBERS = {
   aborted: {
@@ -26,9 +26,9 @@ const MEMBERS = {
  *
  * @param signal - one that leasehold has created
  */
-export function checkClockOnRead(signal: CheckedSignal, check: () => unknown): void {
-  signal[CHECK] = check;
+export function checkClockOnRead(signal: AbortSignal, check: () => unknown): void {
   // `defineProperties()` takes almost twice as long.
+  Object.defineProperty(signal, CHECK, { value: check });
   Object.defineProperty(signal, 'aborted', MEMBERS.aborted);
   Object.defineProperty(signal, 'throwIfAborted', MEMBERS.throwIfAborted);
 }

@@ -111,6 +111,21 @@ test.each<[string, (client: Leasehold, signal: AbortSignal) => Promise<unknown>]
   expect(Reflect.ownKeys(open)).toEqual(keys);
 });
 
+test('run() accepts false as its signal, as from `isLimited && signal` in JavaScript', async () => {
+  await using cluster = new TestCluster();
+  const lock = cluster.process('a').leasehold.lock('x');
+  const options = { signal: false as unknown as AbortSignal };
+  expect(await cluster.settled(lock.run(() => 'ran', options))).toBe('ran');
+});
+
+test("a callback's signal equals any other in the comparisons and snapshots of tests", async () => {
+  await using cluster = new TestCluster();
+  const lock = cluster.process('a').leasehold.lock('x');
+  const copy = await cluster.settled(lock.run(({ signal }) => Object.assign({}, signal)));
+  const plain = Object.assign({}, new AbortController().signal);
+  expect(Reflect.ownKeys(copy)).toEqual(Reflect.ownKeys(plain));
+});
+
 test('a scope accepts a frozen signal as its parent', () => {
   const signal = Object.freeze(AbortSignal.abort(new Error('stop')));
   expect(new CallbackScope({ valid: true }, [{ signal }]).signal.reason).toBe(signal.reason);
