@@ -4,6 +4,7 @@ import { join } from 'node:path';
 /** A request in the API server's audit log. */
 export interface AuditedRequest {
   readonly verb: string;
+  readonly requestURI: string;
   readonly user: { readonly username: string };
   readonly objectRef?: { resource?: string; namespace?: string; name?: string };
   readonly requestReceivedTimestamp: string;

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { startCluster } from '../../harness/cluster/server.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { median, quantile } from '../../harness/util/statistics.ts';
+import { ELECTIONS_FIELD_SELECTOR } from '../../src/operator/controllers/elections/election-observer.ts';
 import { ELECTION } from '../../src/operator/own-election.ts';
 import { parseRecord } from '../../src/protocol/record.ts';
 import { build } from '../support/build.ts';
@@ -139,7 +140,7 @@ async function whileIdle(lock: OperatedLock, waiting: number, audit: AuditLog): 
   const cpu = processorTimeOf(lock.pid) - before.cpu;
   const all = (await audit.requestsOf(lock.user, before.at)).filter(({ verb }) => verb !== 'watch');
   const requests = all.filter((request) => !isRenewal(request));
-  const others = requests.filter((request) => !isEvent(request));
+  const others = requests.filter((request) => !isEvent(request) && !isListOfElections(request));
   const renewals = all.length - requests.length;
   const when = `in ${String(idleSeconds)} s while ${String(waiting)} wait and nothing changes`;
   return [
@@ -147,11 +148,11 @@ async function whileIdle(lock: OperatedLock, waiting: number, audit: AuditLog): 
       name: `idleRequests${String(waiting)}`,
       value: others.length,
       atMost: 0,
-      meaning: `requests ${when}, besides watches, Events and ${String(renewals)} renewals of the operator's leader Lease: ${breakdown(others, 1)}`,
+      meaning: `requests ${when}, besides watches, Events, the periodic list of elections and ${String(renewals)} renewals of the operator's leader Lease: ${breakdown(others, 1)}`,
     },
     {
       name: `idleEvents${String(waiting)}`,
-      value: requests.length - others.length,
+      value: requests.filter(isEvent).length,
       meaning:
         'Events in that time. Each waiting Pod gets one at a limited rate, so a long queue needs minutes',
     },
@@ -192,4 +193,8 @@ function breakdown(requests: readonly AuditedRequest[], divisor: number): string
     ([kind, { length }]) => `${String(Number((length / divisor).toFixed(2)))} ${kind}`,
   );
   return counts.join(', ') || 'none';
+}
+
+function isListOfElections({ requestURI }: AuditedRequest): boolean {
+  return decodeURIComponent(requestURI).includes(ELECTIONS_FIELD_SELECTOR);
 }

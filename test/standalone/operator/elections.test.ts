@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { noResponse } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/requests.ts';
+import { ELECTIONS_FIELD_SELECTOR } from '../../../src/operator/controllers/elections/election-observer.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { LAST_TERM_ANNOTATION, microTime } from '../../../src/protocol/lease.ts';
 import { electionLease, intercept, OperatorWorld, type TestOperator } from './operator-world.ts';
@@ -33,7 +34,7 @@ async function value(name: string, operator = leader): Promise<number> {
 }
 
 function isListOfElections({ query }: KubeRequest): boolean {
-  return query?.fieldSelector === 'metadata.namespace!=kube-node-lease';
+  return query?.fieldSelector === ELECTIONS_FIELD_SELECTOR;
 }
 
 describe("the operator's metrics of elections", () => {

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { ELECTIONS_FIELD_SELECTOR } from '../../../src/operator/controllers/elections/election-observer.ts';
 import { createdLease } from '../../../src/protocol/pod-lock/enqueue.ts';
 import type { WaitingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { failures, intercept, type TestOperator } from '../operator/operator-world.ts';
@@ -21,10 +22,12 @@ async function finish(name: string): Promise<void> {
   await world.exit(name);
 }
 
+/** Leaves out the periodic list of elections, which does not depend on Pods. */
 function recordRequests(): string[] {
   const sent: string[] = [];
   intercept(operator.requests, (request, send) => {
-    sent.push(`${request.method} ${request.path}`);
+    if (request.query?.fieldSelector !== ELECTIONS_FIELD_SELECTOR)
+      sent.push(`${request.method} ${request.path}`);
     return send();
   });
   return sent;

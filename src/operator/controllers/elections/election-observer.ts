@@ -9,7 +9,9 @@ import { listLeases, type Context } from '../../context.ts';
 import { ELECTION } from '../../own-election.ts';
 import type { Controller } from '../controller.ts';
 
-const INTERVAL_MS = 30_000;
+export const ELECTIONS_INTERVAL_MS = 30_000;
+/** Leaves out the heartbeats of nodes, which have no role label either. */
+export const ELECTIONS_FIELD_SELECTOR = `metadata.namespace!=${NODE_NAMESPACE}`;
 const MAX_PER_NAMESPACE = 50;
 const MAX_ELECTIONS = 1_000;
 /** The longest name of a Pod. An identity can have any length, but a label must not. */
@@ -52,7 +54,7 @@ export class ElectionObserver implements Controller<Context['namespaces']> {
     this.#startedAt = clock.wall();
     while (!signal.aborted) {
       await monitor.reconcile('elections', () => this.reconcile(namespaces, signal));
-      await pause(clock, INTERVAL_MS, signal);
+      await pause(clock, ELECTIONS_INTERVAL_MS, signal);
     }
     this.elections = [];
     this.omitted = 0;
@@ -91,7 +93,7 @@ export class ElectionObserver implements Controller<Context['namespaces']> {
       {
         namespace,
         selector: `!${ROLE_LABEL}`,
-        fieldSelector: `metadata.namespace!=${NODE_NAMESPACE}`,
+        fieldSelector: ELECTIONS_FIELD_SELECTOR,
       },
       (lease) => this.#statusOf(lease, snapshot, podsIn),
       signal,

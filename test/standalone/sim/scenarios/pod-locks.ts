@@ -1,3 +1,4 @@
+import { ELECTIONS_INTERVAL_MS } from '../../../../src/operator/controllers/elections/election-observer.ts';
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { FaultFreeChecker } from '../fault-free-checker.ts';
 import { withFaults } from '../faults/fault-injector.ts';
@@ -110,7 +111,7 @@ class PodLockCluster {
     await time.advance(SETTLE_MS);
     if (dice.chance(0.5)) relabel(behindProcess, 'z');
     await time.advance(SETTLE_MS);
-    await this.#checkOnlyWatches();
+    await this.#checkIdleRequests();
 
     // No other process waits for the lock, so only the operator can notice the crash.
     process.crash();
@@ -183,12 +184,21 @@ class PodLockCluster {
     return this.#world.time.runUntil(isDone, DRAIN_TIMEOUT_MS, 'every Pod is served');
   }
 
-  async #checkOnlyWatches(): Promise<void> {
+  /** An idle operator only watches, and lists the elections at its interval. */
+  async #checkIdleRequests(): Promise<void> {
     const { requests, time } = this.#world;
     const from = requests.length;
     await time.advance(IDLE_MS);
     const names = new Set(this.#operators.running.map(({ name }) => name));
-    const sent = requests.slice(from).find((one) => names.has(one.process) && one.verb !== 'watch');
+    const listedAt = new Map<string, number>();
+    const sent = requests.slice(from).find(({ process, verb, name, at }) => {
+      if (!names.has(process) || verb === 'watch') return false;
+      if (name !== 'elections') return true;
+      const sinceLast = at - (listedAt.get(process) ?? -Infinity);
+      listedAt.set(process, at);
+      // The clocks of the simulated machines drift.
+      return sinceLast < 0.9 * ELECTIONS_INTERVAL_MS;
+    });
     if (!sent) return;
     throw new Violation(
       'requests',

@@ -1,6 +1,7 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/requests.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
+import { ELECTIONS_FIELD_SELECTOR } from '../../../../src/operator/controllers/elections/election-observer.ts';
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import type { ApiAnswer } from '../../../../src/testing/api-server/api-request.ts';
 import { DirectClient } from '../../../../src/testing/virtual/direct-requests.ts';
@@ -36,7 +37,8 @@ export class ClusterRequests extends ProcessRequests {
     );
   }
 
-  protected nameOf({ path }: Pick<KubeRequest, 'path'>): string {
+  protected nameOf({ path, query }: Pick<KubeRequest, 'path' | 'query'>): string {
+    if (query?.fieldSelector === ELECTIONS_FIELD_SELECTOR) return 'elections';
     return path.slice(path.lastIndexOf('/') + 1);
   }
 
