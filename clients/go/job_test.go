@@ -81,3 +81,28 @@ func TestRunThatReturnsAfterTheResignationOfItsLeaderIsRepeatedInTheNextTerm(t *
 		}), errWork)
 	})
 }
+
+func TestStopsAllowFiveMoreTriesOfAJobWithRetries(t *testing.T) {
+	test := func(retries int, isCancelled bool, want int) {
+		withFake(t, func(t *testing.T, _ *leaseholdtest.Fake, client *leasehold.Client) {
+			job, tries := client.Job("a", leasehold.Every(time.Hour), time.Hour, leasehold.WithRetries(retries)), 0
+			for range 10 {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				_, _ = job.TryRun(ctx, func(ctx context.Context, _ *leasehold.JobRun) error {
+					if tries++; isCancelled {
+						cancel()
+					}
+					<-ctx.Done()
+					return ctx.Err()
+				})
+				cancel()
+			}
+			if tries != want {
+				t.Errorf("%d retries, cancelled: %t: got %d tries, want %d", retries, isCancelled, tries, want)
+			}
+		})
+	}
+	test(1, true, 7)
+	test(0, true, 1)
+	test(1, false, 2)
+}

@@ -15,6 +15,9 @@ const (
 	jobs      = "jobs"
 )
 
+// maxExtraTries is how many tries beyond its retries can follow the stopped runs of a job.
+const maxExtraTries = 5
+
 // rejection is an error response.
 type rejection struct {
 	status  int
@@ -35,9 +38,17 @@ type resource struct {
 	queue      []*claim
 
 	// The remaining fields are for jobs.
-	tick   time.Time
-	tries  int // Of the current tick.
-	failed bool
+	tick    time.Time
+	tries   int    // Of the current tick.
+	outcome string // Of the last try.
+}
+
+// isDue reports whether a job with so many retries may start a try.
+func (r *resource) isDue(retries int) bool {
+	if r.outcome == "interrupted" && retries > 0 {
+		retries += maxExtraTries
+	}
+	return r.tries == 0 || r.outcome != "done" && r.tries <= retries
 }
 
 // claim is one acquisition: first a waiter, then a holder.
@@ -84,14 +95,14 @@ func (f *Fake) enqueue(c *claim) *rejection {
 		}
 	}
 	if r.kind == jobs {
-		if len(r.holders) > 0 || (r.tries > 0 && !(r.failed && r.tries <= c.retries)) {
+		if len(r.holders) > 0 || !r.isDue(c.retries) {
 			return errTaken
 		}
 		if r.tries == 0 {
 			r.tick = latest(time.Now().Truncate(time.Second), r.tick.Add(time.Second))
 		}
 		// The run counts as failed until it is released without an error.
-		r.tries, r.failed = r.tries+1, true
+		r.tries, r.outcome = r.tries+1, "failed"
 	}
 	f.active++
 	r.queue = append(r.queue, c)

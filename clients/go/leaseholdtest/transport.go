@@ -134,8 +134,7 @@ func (f *Fake) serveClaim(request *http.Request, c *claim, query *parser) any {
 	ctx, method, arrivedAt := request.Context(), request.Method, time.Now()
 	if method == http.MethodDelete {
 		if c != nil && c.err == nil {
-			outcome := cmp.Or(request.Header.Get("Leasehold-Outcome"), "done")
-			c.resource.failed = outcome != "done" || query.Get("outcome") == "failed"
+			c.resource.outcome = cmp.Or(request.Header.Get("Leasehold-Outcome"), query.Get("outcome"), "done")
 			f.end(c, errExpired, 0)
 		}
 		return struct{}{}

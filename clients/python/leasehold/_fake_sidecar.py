@@ -18,6 +18,8 @@ from ._http import Json
 from ._process import current_process
 
 MAX_CLAIMS = 1000
+# So many tries beyond `retries` can follow runs that were stopped.
+MAX_EXTRA_TRIES = 5
 # All times are in seconds.
 MAX_VALIDITY = 12.0
 EXPIRY_CHECK_INTERVAL = 0.05
@@ -51,7 +53,8 @@ class _Record:
     tick: float | None = None
     interval: float = 60
     tries: int = 0
-    failed: bool = False
+    outcome: str = "done"
+    """How the last holder has ended."""
     was_granted: bool = False
 
 
@@ -112,8 +115,9 @@ class FakeSidecar:
             if hold_id is None:
                 return _status(record)
             if method == "DELETE":
-                failed = outcome not in ("", "done") or query.get("outcome") == "failed"
-                return self._release(record, hold_id, failed=failed)
+                if outcome in ("", "done"):
+                    outcome = query.get("outcome", "done")
+                return self._release(record, hold_id, outcome)
             claim = self._claims[hold_id]
             if method == "PUT":
                 claim.renewed_until = _time.now() + claim.options.hold
@@ -182,13 +186,12 @@ class FakeSidecar:
             message = f"the sidecar already holds or awaits {MAX_CLAIMS} locks, which is its limit"
             raise LeaseholdError("SERVER_LIMIT", message, 429)
         if record.collection == "jobs":
-            is_due = record.tries == 0 or (record.failed and record.tries <= options.retries)
-            if record.holders or not is_due:
+            if record.holders or not _is_due(record, options.retries):
                 raise LockTimeout("TIMEOUT", f"no tick of {record.name!r} is due", 423)
             record.interval = options.every or 60
             record.tick = record.tick or time.time() // record.interval * record.interval
             record.tries += 1
-            record.failed = False
+            record.outcome = "done"
         self._claims[claim.id] = claim
         self._active[claim] = record
         record.queue.append(claim)
@@ -201,11 +204,11 @@ class FakeSidecar:
                 self._settle(record)
         return len(self._active) >= MAX_CLAIMS
 
-    def _release(self, record: _Record, hold_id: str, *, failed: bool) -> Json:
+    def _release(self, record: _Record, hold_id: str, outcome: str) -> Json:
         self._deleted.add(hold_id)
         claim = self._claims.get(hold_id)
         if claim is not None and claim.loss is None:
-            record.failed = failed
+            record.outcome = outcome
             self._end(record, claim, ("EXPIRED", f"{record.name!r} was released"), died=False)
             self._settle(record)
         return {"id": hold_id, "name": record.name}
@@ -226,7 +229,7 @@ class FakeSidecar:
         del self._active[claim]
         (record.holders if claim in record.holders else record.queue).remove(claim)
         if died:
-            record.failed = True
+            record.outcome = "crashed"
             record.delayed.append((claim.options, _time.now() + claim.options.lock_delay))
         self._notify(claim)
 
@@ -261,6 +264,12 @@ class FakeSidecar:
         while not is_done() and (remaining := until - _time.now()) > 0:
             self._changed.wait(min(remaining, EXPIRY_CHECK_INTERVAL))
             self._settle(record)
+
+
+def _is_due(record: _Record, retries: int) -> bool:
+    if record.outcome == "interrupted" and retries > 0:
+        retries += MAX_EXTRA_TRIES
+    return record.tries == 0 or (record.outcome != "done" and record.tries <= retries)
 
 
 def _fits(record: _Record, wanted: Options) -> bool:

@@ -1,6 +1,8 @@
 import asyncio
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from itertools import permutations
+from unittest.mock import Mock
 
 import pytest
 from support import TIMEOUT, eventually, forever, in_background
@@ -215,3 +217,14 @@ def test_the_leader_has_the_name_of_its_pod_and_is_gone_when_its_term_is_overdue
     assert fake.election("x").leader() == leasehold.Leader("web-0", "web-0_0123abcd", since, "v")
     status["state"] = "overdue"
     assert fake.election("x").leader() is None
+
+
+@pytest.mark.parametrize(
+    ("error", "retries", "tries"), [(SystemExit, 1, 7), (SystemExit, 0, 1), (KeyError, 1, 2)]
+)
+def test_stops_allow_five_more_tries_of_a_job_with_retries(fake, error, retries, tries):
+    job, work = fake.job("x", every="1h", at_most=60, retries=retries), Mock(side_effect=error)
+    for _ in range(10):
+        with suppress(error):
+            job.try_run(work)
+    assert work.call_count == tries

@@ -12,6 +12,9 @@ import java.util.function.Supplier;
 
 /** The holders and waiters of one lock, election or job in the fake. {@link FakeSidecar} guards it. */
 final class FakeResource {
+    /** So many tries beyond its retries can follow the stopped runs of a job. */
+    private static final int MAX_EXTRA_TRIES = 5;
+
     final Resource resource;
     final Condition changed;
     final List<FakeClaim> holders = new ArrayList<>();
@@ -24,7 +27,7 @@ final class FakeResource {
 
     private Instant tick;
     private int tries;
-    private boolean lastTryFailed;
+    private Outcome lastOutcome = Outcome.DONE;
     private boolean tickDue = true;
 
     FakeResource(Resource resource, Condition changed, Clock clock, Supplier<BigInteger> fences) {
@@ -41,7 +44,7 @@ final class FakeResource {
         long now = clock.nanoTime();
         for (FakeClaim holder : List.copyOf(holders)) {
             if (holder.untilAtMost(now) <= 0) {
-                end(holder, "EXPIRED", "was held for as long as atMost allows", true);
+                end(holder, "EXPIRED", "was held for as long as atMost allows", Outcome.FAILED);
             } else if (holder.untilRenewalTimeout(now) <= 0) {
                 lose(holder, "EXPIRED", "was not renewed in time");
             }
@@ -62,14 +65,14 @@ final class FakeResource {
     void lose(FakeClaim holder, String code, String reason) {
         long end = clock.nanoTime() + holder.nanos("lockDelay", Duration.ZERO);
         if (end - lockDelayEnd > 0) lockDelayEnd = end;
-        end(holder, code, reason, true);
+        end(holder, code, reason, Outcome.FAILED);
     }
 
-    void end(FakeClaim claim, String code, String reason, boolean failed) {
+    void end(FakeClaim claim, String code, String reason, Outcome outcome) {
         if (claim.end != null) return;
         claim.end = FakeSidecar.error(410, code, resource + " " + reason + "; stop the work that it protects");
         claim.notifyHold();
-        if (holders.remove(claim)) lastTryFailed = failed;
+        if (holders.remove(claim)) lastOutcome = outcome;
         queue.remove(claim);
         changed.signalAll();
     }
@@ -93,7 +96,8 @@ final class FakeResource {
     private boolean canGrant(FakeClaim claim, long now) {
         if (resource.kind() == Resource.Kind.JOB) {
             int retries = Integer.parseInt(claim.parameters.getOrDefault("retries", "0"));
-            return holders.isEmpty() && (tickDue || lastTryFailed && tries <= retries);
+            if (lastOutcome == Outcome.INTERRUPTED && retries > 0) retries += MAX_EXTRA_TRIES;
+            return holders.isEmpty() && (tickDue || lastOutcome != Outcome.DONE && tries <= retries);
         }
         if (lockDelayEnd - now > 0) return false;
         if (claim.parameters.containsKey("atLeast") && atLeastEnd - now > 0) return false;

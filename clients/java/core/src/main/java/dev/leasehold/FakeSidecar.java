@@ -121,7 +121,7 @@ final class FakeSidecar implements Transport {
             long remaining = claim.waitEnd - clock.nanoTime();
             if (remaining <= 0) {
                 claims.remove(request.id());
-                target.end(claim, "EXPIRED", "was not granted in time", true);
+                target.end(claim, "EXPIRED", "was not granted in time", Outcome.FAILED);
                 return error(423, "TIMEOUT", "somebody else holds " + target.resource);
             }
             target.await(remaining);
@@ -187,8 +187,7 @@ final class FakeSidecar implements Transport {
 
     private Response release(Request request, FakeResource target) {
         FakeClaim claim = claims.remove(request.id());
-        boolean failed = request.outcome() != Outcome.DONE || request.parameters().containsKey("outcome");
-        if (claim != null) target.end(claim, "EXPIRED", "was released", failed);
+        if (claim != null) target.end(claim, "EXPIRED", "was released", request.outcome());
         return new Response(200, Map.of());
     }
 

@@ -42,11 +42,10 @@ class JobTest {
     }
 
     @Test
-    void theFakeRepeatsARunThatIsReportedAsInterrupted() throws Exception {
-        Job retried = job.withRetries(1);
-        assertTrue(retried.tryRun(run -> run.close(Outcome.INTERRUPTED, null)));
-        assertTrue(retried.tryRun(runs::add));
-        assertFalse(retried.tryRun(runs::add));
+    void stopsAllowFiveMoreTriesOfAJobWithRetries() throws Exception {
+        assertEquals(7, countTries(job.withRetries(1), Outcome.INTERRUPTED));
+        assertEquals(1, countTries(job, Outcome.INTERRUPTED));
+        assertEquals(2, countTries(job.withRetries(1), Outcome.FAILED));
     }
 
     @Test
@@ -71,5 +70,14 @@ class JobTest {
         assertEquals(
                 List.of("UTC", "+02:00"),
                 fixture.requests(Operation.ACQUIRE).stream().map(sent -> sent.parameters().get("timeZone")).toList());
+    }
+
+    private int countTries(Job tried, Outcome outcome) throws InterruptedException {
+        fixture.sidecar.nextTick("j");
+        int tries = 0;
+        for (int call = 0; call < 10; call++) {
+            if (tried.tryRun(run -> run.close(outcome, null))) tries++;
+        }
+        return tries;
     }
 }
