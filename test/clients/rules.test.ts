@@ -302,7 +302,7 @@ const SCENARIOS: Record<RuleName, (scenario: Scenario, cell: Cell) => Promise<vo
     await scenario.expectOutcomeAtShutdown('drain', 'interrupted');
     const job = cluster.node.job(scenario.name, { every: '1s', atMost: '1h' });
     const run = await eventually('the outcome', async () => (await job.status()).lastRuns[0]);
-    expect(run.outcome).toBeOneOf(['failed', 'stopped']);
+    expect(run.outcome).toBe('stopped');
   },
 
   'a job that releases its run after a shutdown has cancelled it is done': (scenario) =>

@@ -79,9 +79,8 @@ class ReadmeTest {
                 import dev.leasehold.*;
                 final LeaseholdClient leasehold = new FakeLeasehold().client();
                 """ + program.formatted(blocks.getFirst()));
-        Process process = new ProcessBuilder(JAVA, "-XX:TieredStopAtLevel=1", "-cp", "target/classes", source.toString())
-                .redirectErrorStream(true)
-                .start();
+        var builder = new ProcessBuilder(JAVA, "-XX:TieredStopAtLevel=1", "-cp", "target/classes", source.toString());
+        Process process = builder.redirectErrorStream(true).start();
         try {
             List<String> lines = process.inputReader().lines().filter(line -> !line.startsWith("Picked up")).toList();
             assertEquals(0, process.waitFor(), String.join("\n", lines));
