@@ -25,7 +25,7 @@ export type Call = keyof typeof CALLS;
 /** What one lock costs the client. */
 export interface Cost {
   readonly microseconds: number;
-  /** Allocated on the heap. Unlike the time, this hardly depends on the machine and its load. */
+  /** Allocated on the heap. Once the JIT has compiled the code, this hardly depends on the machine and its load. */
   readonly bytes: number;
 }
 
