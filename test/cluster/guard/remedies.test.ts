@@ -1,11 +1,12 @@
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { rulesOfRole } from '../../../harness/cluster/application.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { client, until } from '../../../harness/cluster/helpers.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
+import { mergePatch } from '../../../src/testing/api-server/patch.ts';
 import { now } from './attacks.ts';
-import { create, held, heldSpec, isDone, uniqueName } from './leases.ts';
+import { create, held, heldSpec, isDone, PRINCIPAL, uniqueName } from './leases.ts';
 import { accepted, attempt, createLockWith } from './lock-entries.ts';
 import { guarded, other, useGuardedPods, victim } from './pods.ts';
 
@@ -142,4 +143,49 @@ test('the error for a Lease with only a name advises recreating it with a label,
   await create(other, { metadata: { name, labels: { app: 'billing' } } });
   expect((await election.acquire()).valid).toBe(true);
   await candidate.leasehold.close();
+});
+
+describe('a user with the verb steal', () => {
+  const STEAL = 'leasehold-guard/steal';
+  const RESIGN = { 'leasehold.dev/resign': 'now' };
+
+  test('is not reported for `resign` and `release --ask`, which need no such verb', async () => {
+    const election = await create(victim, held(victim));
+    const lock = await createLockWith([await attempt(victim, 'exclusive')]);
+    for (const [{ metadata }, words, key] of [
+      [election, ['resign', '--to', 'next', '--timeout', '1s'], 'leasehold.dev/resign-to'],
+      [lock, ['release', '--ask'], 'release.leasehold.dev/'],
+    ] as const) {
+      const { errors } = await leasehold(rescuer, ...words, metadata.name);
+      expect(JSON.stringify(await guarded.read(metadata.name)), errors).toContain(key);
+      expect(errors).not.toContain(STEAL);
+    }
+    const forced = await leasehold(rescuer, 'resign', '--force', election.metadata.name);
+    expect(forced.errors).toContain(STEAL);
+  });
+
+  test('is not reported for an edit of a running job, which the guard does not check', async () => {
+    const labels = { 'leasehold.dev/role': 'state' };
+    const { metadata } = await create(victim, held(victim, { metadata: { labels } }));
+    const annotations = { 'schedule.leasehold.dev/paused': 'v=1' };
+    const response = await rescuer.merge(metadata.name, { metadata: { annotations } });
+    expect([response.status, response.headers.warning]).toEqual([200, undefined]);
+  });
+
+  test.each([
+    ['the holder', { spec: { holderIdentity: 'other' } }],
+    ['a label', { metadata: { labels: OFF } }],
+    ['an annotation', { metadata: { annotations: { 'leasehold.dev/transfer-to': 'other' } } }],
+    ['the principal', { metadata: { annotations: { [PRINCIPAL]: 'user:other' } } }],
+    ['a finalizer', { metadata: { finalizers: ['example.com/keep'] } }],
+    [
+      'an owner',
+      { metadata: { ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name: 'a', uid: 'a' }] } },
+    ],
+    ['the time of the last renewal', { metadata: { managedFields: [{}] } }],
+  ])('is reported for a request to resign that also changes %s', async (_, change) => {
+    const { metadata } = await create(victim, held(victim));
+    const patch = mergePatch({ metadata: { annotations: RESIGN } }, change) as object;
+    expect((await rescuer.merge(metadata.name, patch)).headers.warning).toContain(STEAL);
+  });
 });

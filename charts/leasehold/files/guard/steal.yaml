@@ -24,6 +24,11 @@ spec:
         || oldObject.metadata.?annotations.orValue({}).exists(key, key.startsWith('holder.leasehold.dev/')
         && !(' ' + oldObject.metadata.annotations[key] + ' ').contains(' principal=' + me + ' '))
         : oldObject.metadata.?annotations[?'leasehold.dev/holder-principal'].orValue('') != me)
+    # The guard does not check these Leases, so no write needs the verb.
+    - name: not-a-state
+      expression: >-
+        ![object, oldObject].all(lease, lease == null
+        || lease.metadata.?labels[?'leasehold.dev/role'].orValue('') in ['state', 'server'])
     - name: not-unchanged
       expression: object != oldObject
     - name: break-glass
@@ -31,7 +36,18 @@ spec:
         authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace)
         .name(oldObject.metadata.name).check('steal').allowed()
   validations:
-    - expression: 'false'
+    # Anybody may add a request to the holder, if the write changes nothing else. The stamps of renewTime are the guard's clock.
+    - expression: >-
+        object != null && object.?spec == oldObject.?spec && object.metadata.?labels == oldObject.metadata.?labels
+        && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences && object.metadata.?finalizers == oldObject.metadata.?finalizers
+        && [oldObject.metadata.?annotations.orValue({})].all(before, [object.metadata.?annotations.orValue({})].all(after,
+        after.size() > before.size() && after.size() <= 160 && !('leasehold.dev/resign' in before)
+        && before.all(key, after[?key] == before[?key])
+        && after.all(key, key in before || key.startsWith('release.leasehold.dev/')
+        || key in ['leasehold.dev/resign', 'leasehold.dev/resign-to', 'leasehold.dev/challenge'])))
+        && (oldObject.metadata.?labels[?'leasehold.dev/role'].orValue('') == 'lock'
+        || [[oldObject, object].map(lease, lease.metadata.?managedFields.orValue([])
+        .filter(entry, entry.?fieldsV1[?'f:spec'][?'f:renewTime'].hasValue()))].all(stamps, stamps[0] == stamps[1]))
       messageExpression: >-
         'leasehold-guard/steal: ' + request.userInfo.username + ' uses the RBAC verb steal to change or delete Lease ' + oldObject.metadata.name
         + ', held by ' + oldObject.spec.holderIdentity
