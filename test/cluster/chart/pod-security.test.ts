@@ -5,6 +5,7 @@ import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { manifestsIn, manifestsOf } from '../../../harness/docs/manifests.ts';
 import { render, template } from '../../../harness/helm/helm.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
+import { eventually } from '../../../harness/process/program.ts';
 import {
   objectAtPath,
   templatePath,
@@ -30,7 +31,9 @@ beforeAll(async () => {
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   await cluster.expect('PATCH', `/api/v1/namespaces/${restricted}`, { metadata: { labels } });
   const plain = { containers: [{ name: 'main', image: 'main' }] };
-  await expect.poll(() => rejection(plain, restricted)).toContain('violates PodSecurity');
+  await eventually('Pod Security to apply', async () =>
+    (await rejection(plain, restricted)).includes('violates PodSecurity'),
+  );
   return () => cluster.deleteNamespace(restricted);
 });
 
