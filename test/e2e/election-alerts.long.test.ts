@@ -57,8 +57,7 @@ test(
         scrapes.push({ at, target: { namespace: 'leasehold', job: 'operator' }, text });
         const found = await evaluate({ rules, queries: [], scrapes, honorLabels: true });
         const firing = found.alerts.filter(
-          ({ labels, until }) =>
-            labels.election === 'leader' && at - until < 2 * SCRAPE_INTERVAL_MS,
+          ({ labels, until }) => labels.election === 'leader' && at - until < 2 * SCRAPE_INTERVAL_MS,
         );
         return holds(text, firing.map(({ name }) => name).sort());
       });
@@ -66,9 +65,12 @@ test(
     await installOperator(world());
     await runCrashingDeployment(world());
     await scrapeUntil('a leader', (text) => /^leasehold_election_info\{.*leader="web-/m.test(text));
-    await scrapeUntil('a crash of each Pod', (text) =>
-      /^leasehold_election_crashes_total\{.* 3$/m.test(text),
-    );
+    for (let crash = 1; crash <= REPLICAS; crash += 1) {
+      await scrapeUntil(
+        `crash ${String(crash)}`,
+        (text) => Number(/^leasehold_election_crashes_total\{.* (\d+)$/m.exec(text)?.[1]) >= crash,
+      );
+    }
     await scrapeUntil('a vacancy', (text) =>
       /^leasehold_election_leaderless_seconds\{.* [1-9]/m.test(text),
     );
