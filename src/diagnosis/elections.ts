@@ -35,6 +35,8 @@ interface ObservedElection {
 export interface ElectionProblem extends Problem<'no-leader' | 'taken-over'> {
   /** Set if the application of the last leader still has Pods. Only such a problem raises an alert. */
   readonly application?: Application;
+  /** The part of the cause that is about this application. */
+  readonly why?: string;
 }
 
 /** @param pods - undefined if they cannot be listed */
@@ -94,16 +96,18 @@ function leaderless(election: ObservedElection, pods: NamespacePods): ElectionPr
     return undefined;
   const pod = running ?? failing;
   if (pod === undefined) return undefined;
-  const [why, verb] =
+  const [does, verb] =
     running === undefined
       ? ['crashes or does not start', 'describe']
       : ['runs, but does not take over', 'logs'];
+  const why = `${application.kind} ${application.name} ${does}`;
   return {
     kind: 'no-leader',
     severity: 'warning',
     application,
+    why,
     since: needsPodsSince(election),
-    cause: `election ${name} has had no leader for ${durationText(vacantSeconds(election))}: ${application.kind} ${application.name} ${why}`,
+    cause: `election ${name} has had no leader for ${durationText(vacantSeconds(election))}: ${why}`,
     remedy: [
       { text: 'find out why', command: ['kubectl', verb, `pod/${pod}`, '-n', namespace] },
       {
@@ -159,7 +163,7 @@ function takenOver(election: ObservedElection, pods: NamespacePods | undefined):
   // A StatefulSet gives the same name to a new Pod.
   const isGone = pods && (pods.find(podName)?.createdAt ?? Infinity) > Date.parse(last.ended);
   if (isGone && pods.replicasOf(podName)) {
-    const text = 'its Pod was deleted. If the node of that Pod is not ready, shut the node down';
+    const text = `Pod ${podName} was deleted. If its node is not ready, shut the node down`;
     return [{ kind, severity: 'info', cause, remedy: [{ text }] }];
   }
   // Without an application that gives its Pods such names, the leader may never have been a Pod of this namespace.

@@ -4,7 +4,11 @@ import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts'
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import { NamespacePods } from '../../../src/diagnosis/namespace-pods.ts';
 import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
-import { LAST_TERM_ANNOTATION, LEADER_POD_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
+import {
+  LAST_TERM_ANNOTATION,
+  LEADER_POD_ANNOTATION,
+  type Lease,
+} from '../../../src/protocol/lease.ts';
 import { withLeaderPod } from '../../../src/protocol/leader-pod.ts';
 import { observedPod } from '../../../src/protocol/observed-pod.ts';
 import { ago, AT, lease, snapshotOf } from '../support/leases.ts';
@@ -128,7 +132,9 @@ describe('an election without a leader', () => {
     expect(findings).toMatchObject([
       { check: 'stuck', level: 'warning', message: cause, remedy, data: { seconds: 240 } },
     ]);
-    expect(listed).toMatchObject([{ state: 'no leader', remedy }]);
+    expect(listed).toMatchObject([
+      { state: 'no leader', sentence: `Deployment web ${why}.`, remedy },
+    ]);
   });
 
   it.each([
