@@ -11,7 +11,7 @@ const MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   unusable: 'the Lease is something else, or the namespace cannot be used',
   file: '`dev`: the state or the kubeconfig cannot be read or written',
   taken: '`exec --try` or `reserve --try`: the lock is taken',
-  timeout: '`--timeout` passed: no lock, or the leader has not resigned',
+  timeout: '`--timeout` passed without the lock, or the leader has not resigned',
   forbidden: 'not permitted, or not authenticated',
   configuration:
     'the kubeconfig is missing or wrong, or in a Pod names another cluster or namespace',
