@@ -1,10 +1,13 @@
+import { missingRoleText } from '../../admin/commands/reserve/messages.ts';
 import { readRecord, readRuns, settleWithout } from '../../admin/commands/reserve/runs.ts';
 import { deleteSessions } from '../../admin/commands/reserve/unreserve.ts';
 import type { RepairRun } from '../../admin/repair/repair-run.ts';
+import { guardReportsHeld } from '../../kube/principal.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { storedReservation } from '../../protocol/reservation.ts';
 import { revokeIf } from '../../session/revoke.ts';
-import type { Action } from '../shared/messages.ts';
+import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
+import { sentenceOf, type Action } from '../shared/messages.ts';
 
 /**
  * Ends one reservation after the user's confirmation. Unlike `leasehold unreserve`, it spares a later reservation of the
@@ -32,7 +35,10 @@ export async function endReservation(run: RepairRun, action: Action): Promise<nu
   );
   const declined = await run.confirm('End it?');
   if (declined !== undefined) return declined;
-  const result = await revokeIf(casContext, shown.session, () => true);
+  const result = await revokeIf(casContext, shown.session, () => true).catch((error: unknown) => {
+    if (!isLeaseholdError(error) || !guardReportsHeld(error.message)) throw error;
+    throw new LeaseholdError('FORBIDDEN', sentenceOf(missingRoleText(run.namespace)));
+  });
   if (!('lease' in result)) return hasEnded();
   run.line(`The reservation of ${owner} has ended.`);
   const revoked = [result.lease];

@@ -18,3 +18,7 @@ export function presentOwnersLines(
   if (lines.length === 0) return [];
   return ['the lock has other owners. If you meant one of them, use its exact spelling:', ...lines];
 }
+
+export function missingRoleText(namespace: string): string {
+  return `the guard requires the RBAC verb reserve on leases: bind the ClusterRole leasehold-guard-reserve in namespace ${namespace} (docs/operations/guard.md#reservations)`;
+}

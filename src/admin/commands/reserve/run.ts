@@ -29,7 +29,7 @@ import { limitOf, ttlSeconds } from '../../../util/duration.ts';
 import { isLeaseholdError } from '../../../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../../../util/events.ts';
 import { reservationIdentity } from './identity.ts';
-import { presentOwnersLines } from './messages.ts';
+import { missingRoleText, presentOwnersLines } from './messages.ts';
 import { presentOwners } from './present-owners.ts';
 import { reserve, type ReserveResult } from './reserve.ts';
 import { deleteSessions, unreserve } from './unreserve.ts';
@@ -183,8 +183,5 @@ async function printPresentOwners(context: CasContext, lock: string): Promise<vo
 }
 
 function lacksVerb({ namespace }: Cluster): Failure {
-  return new Failure(
-    EXIT.forbidden,
-    `the guard requires the RBAC verb reserve on leases: bind the ClusterRole leasehold-guard-reserve in namespace ${namespace} (docs/operations/guard.md#reservations)`,
-  );
+  return new Failure(EXIT.forbidden, missingRoleText(namespace));
 }

@@ -1,9 +1,12 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { chromium, type Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
-import { rulesOfRole } from '../../../../harness/cluster/application.ts';
+import { applicationRules, rulesOfRole } from '../../../../harness/cluster/application.ts';
+import { Guarded } from '../../../../harness/cluster/guarded.ts';
 import { kubeconfigOf } from '../../../../harness/cluster/kubeconfig.ts';
 import type { PolicyRule } from '../../../../harness/cluster/objects.ts';
+import { manifestsOf } from '../../../../harness/docs/manifests.ts';
+import { find } from '../../../../harness/helm/manifests.ts';
 import { Program, eventually } from '../../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../../harness/util/durations.ts';
 import { buildPage } from '../../../../scripts/page.ts';
@@ -16,10 +19,12 @@ import { reportEnd } from '../../../integration/support/kubelet.ts';
 import {
   OPERATOR_RULES,
   operatorEnvironment,
+  startSyncedOperator,
 } from '../../../integration/support/synced-operator.ts';
 import { installed, needs } from '../../../support/conditions.ts';
 import { useDirectory } from '../../../support/directory.ts';
 import { useFixture } from '../../../support/fixture.ts';
+import { withMountsOf } from '../../../support/mounts.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
 const { test } = needs(installed(CHROMIUM, 'chromium'));
@@ -28,8 +33,7 @@ const fixture = useFixture();
 const folder = useDirectory();
 
 /** Opens the dashboard as a user who has permissions in only one namespace. */
-async function openDashboard(kubeconfig: string): Promise<Page> {
-  const { namespace } = fixture();
+async function openDashboard(kubeconfig: string, namespace = fixture().namespace): Promise<Page> {
   await buildPage(folder('page'));
   // The dashboard gets no namespace, so it first tries to list all.
   const dashboard = await serveDashboard(await openCluster({ kubeconfig, namespace }), {
@@ -174,6 +178,98 @@ test('"Delete the Pod" lets the operator grant the lock to the next Pod, but onl
   await expect.poll(next).toMatchObject({ isGated: false });
   await dialog.getByRole('button', { name: 'Close' }).click();
   await page.locator('.spans li').getByText('its Pod was deleted from this dashboard').waitFor();
+});
+
+for (const ending of ['releases the lock', 'is killed']) {
+  test(`"Delete the Pod" shows the handover to a waiting program, if the holder then ${ending}`, async () => {
+    const { cluster, namespace } = fixture();
+    const { program: operator } = await startSyncedOperator(
+      namespace,
+      await operatorEnvironment(fixture()),
+    );
+    onTestFinished(async () => {
+      await operator.end();
+    });
+    const { kubeconfig, uid } = await fixture().pod('billing', 'app', applicationRules());
+    const holder = await withMountsOf(uid, () => connect({ kubeconfig, namespace, ttl: LONG_TTL }));
+    onTestFinished(() => holder.close());
+    const held = await holder.lock('invoices').acquire();
+    const waiter = await connect({
+      kubeconfig: cluster.kubeconfigPath,
+      namespace,
+      identity: 'next',
+      ttl: LONG_TTL,
+    });
+    onTestFinished(() => waiter.close());
+    const waiting = waiter.lock('invoices').acquire();
+    const rules = [...rulesOfRole('leasehold-viewer'), podRule('get', 'delete')];
+    const page = await openDashboard(await fixture().user('editor', rules));
+    await page.getByRole('table').getByRole('link', { name: 'invoices' }).click();
+    await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+    await page.getByText('More', { exact: true }).click();
+    await page.getByRole('button', { name: 'Delete the Pod' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('billing is terminating, and still holds lock invoices.').waitFor();
+    expect([held.valid, await fixture().waiters('invoices')]).toEqual([true, 1]);
+
+    if (ending === 'is killed') {
+      // The kubelet reports the end. Only the operator can then free the lock before the TTL.
+      await reportEnd(cluster, namespace, 'billing');
+      await cluster.expect('PATCH', `${podsPath()}/billing/status`, {
+        status: { phase: 'Failed' },
+      });
+    } else await holder.close();
+    await dialog.getByText('next holds lock invoices now.').waitFor();
+    expect((await waiting).fence).toBeGreaterThan(held.fence);
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.locator('.spans li').getByText('its Pod was deleted from this dashboard').waitFor();
+  });
+}
+
+test('under the guard, "End the reservation" names the missing role, and with that role hands the lock over', async () => {
+  const guarded = await Guarded.open();
+  onTestFinished(() => guarded[Symbol.asyncDispose]());
+  const { cluster, namespace } = guarded;
+  const flags = ['--owner', 'alice', '--reason', 'demo "q"', '-n', namespace];
+  const reserved = await Program.start(['reserve', 'staging', ...flags], {
+    KUBECONFIG: cluster.kubeconfigPath,
+  }).finished;
+  expect(reserved).toMatchObject({ code: 0 });
+  const waiter = await connect({
+    kubeconfig: (await guarded.pod('next')).kubeconfig,
+    namespace,
+    ttl: LONG_TTL,
+  });
+  onTestFinished(() => waiter.close());
+  const waiting = waiter.lock('staging').acquire();
+  const user = { kind: 'User', name: 'on-call' } as const;
+  await cluster.grant(namespace, user, rulesWith('leasehold-repair'));
+  const page = await openDashboard(await guarded.kubeconfigOf(user.name), namespace);
+  await page.getByText('alice ("demo "q"")').waitFor();
+  await page.getByRole('table').getByRole('link', { name: 'staging' }).click();
+  await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+  const dialog = page.getByRole('dialog');
+  const endReservation = async (): Promise<string> => {
+    await page.locator('.actions summary').click();
+    await page.getByRole('button', { name: 'End the reservation' }).click();
+    await dialog.getByRole('button', { name: 'End the reservation' }).click();
+    const result = await dialog.locator('div[role=status]').innerText();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    return result;
+  };
+  const role = 'leasehold-guard-reserve';
+  expect(await endReservation()).toMatch(new RegExp(`^Not done.*${role}`, 's'));
+  expect((await waiter.lock('staging').status()).waiting).toBe(1);
+
+  const { rules = [] } = find(manifestsOf('deploy/guard/rbac.yaml'), 'ClusterRole', role);
+  await cluster.grant(namespace, user, rules);
+  expect(await endReservation()).toMatch(/^Done\s+The reservation of alice has ended.$/);
+  expect((await waiting).valid).toBe(true);
+  await page
+    .locator('.spans li', { hasText: 'released' })
+    .getByText('alice', { exact: true })
+    .waitFor();
 });
 
 test('an expired login disables the buttons, is not called a missing role, and ends with a new login', async () => {
