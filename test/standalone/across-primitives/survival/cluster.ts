@@ -57,7 +57,7 @@ export class Cluster extends World implements PodCluster {
       events,
       isAlive: () => process.alive,
       serve: (name, signal) => serve(client, name, { signal }),
-      closeOnSignal: () => client.shutdown.close('signal'),
+      closeOnSignal: () => client.shutdown.finish(),
       kill: () => {
         process.crash();
         void this.#kubelet.ended(object, run, KUBELET_DELAY_MS);
