@@ -8,14 +8,14 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runHelm } from '../harness/helm/helm.ts';
 import { GENERATED_DIRECTORIES, generatedFiles } from './chart/generated.ts';
+import { ROOT } from '../harness/util/root.ts';
 
-const root = join(import.meta.dirname, '..');
-const files = await generatedFiles(root, runHelm);
+const files = await generatedFiles(ROOT, runHelm);
 for (const directory of GENERATED_DIRECTORIES) {
-  for (const entry of await readdir(join(root, directory), { withFileTypes: true })) {
+  for (const entry of await readdir(join(ROOT, directory), { withFileTypes: true })) {
     const path = `${directory}/${entry.name}`;
-    if (entry.isFile() && !files.has(path)) await rm(join(root, path));
+    if (entry.isFile() && !files.has(path)) await rm(join(ROOT, path));
   }
 }
-for (const [path, text] of files) await writeFile(join(root, path), text);
+for (const [path, text] of files) await writeFile(join(ROOT, path), text);
 console.log(`${String(files.size)} files written`);

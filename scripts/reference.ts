@@ -7,13 +7,13 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandsPage } from './reference/commands.ts';
 import { referencePages } from './reference/pages.ts';
+import { ROOT } from '../harness/util/root.ts';
 
-const root = join(import.meta.dirname, '..');
 const isCheck = process.argv.includes('--check');
-const pages = await referencePages(root);
+const pages = await referencePages(ROOT);
 pages.set('docs/reference/commands.md', await commandsPage());
 for (const [name, text] of pages) {
-  const path = join(root, name);
+  const path = join(ROOT, name);
   if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
   if (isCheck) {
     console.error(`${name} differs from its source in src/: call npm run reference`);

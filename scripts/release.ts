@@ -3,7 +3,8 @@ import { cp, mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ClusterUnavailableError, runMain } from '../harness/cluster/errors.ts';
-import { findHelm, root } from '../harness/helm/helm.ts';
+import { findHelm } from '../harness/helm/helm.ts';
+import { ROOT } from '../harness/util/root.ts';
 import { ARCHITECTURES, type Builder, findBuilder } from '../harness/image/builder.ts';
 import { buildProjectImage } from '../harness/image/project.ts';
 import { runCommand, runWithOutput } from '../harness/node/command.ts';
@@ -29,7 +30,7 @@ Needs Helm, and Docker with buildx, buildah or podman.
                             a JDK and Maven
 `;
 
-const directory = join(root, 'release');
+const directory = join(ROOT, 'release');
 
 async function main(): Promise<void> {
   const { values } = parseArgs({
@@ -57,12 +58,12 @@ async function main(): Promise<void> {
   if (clients) await requireClientTools();
   const helm = await requireHelm();
   const builder = await findBuilder();
-  await runWithOutput('npm', ['run', '--silent', 'version:check'], { cwd: root });
+  await runWithOutput('npm', ['run', '--silent', 'version:check'], { cwd: ROOT });
 
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory);
-  await runWithOutput('npm', ['pack', '--silent', '--pack-destination', directory], { cwd: root });
-  await cp(join(root, 'dist/sbom.cdx.json'), join(directory, `leasehold-${VERSION}.cdx.json`));
+  await runWithOutput('npm', ['pack', '--silent', '--pack-destination', directory], { cwd: ROOT });
+  await cp(join(ROOT, 'dist/sbom.cdx.json'), join(directory, `leasehold-${VERSION}.cdx.json`));
   if (clients) {
     await buildWheel(directory);
     await buildJars(directory);

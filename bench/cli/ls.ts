@@ -8,8 +8,8 @@ import { build } from '../support/build.ts';
 import { MAX_SLOWDOWN, newestRelease } from '../support/newest-release.ts';
 import type { Figure } from '../support/report.ts';
 import { median, monotonic } from '../../harness/util/statistics.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
-const root = join(import.meta.dirname, '../..');
 const leases = 10_000;
 const creators = 16;
 const runs = 5;
@@ -28,7 +28,7 @@ export async function measure(): Promise<Figure[]> {
   await fill(cluster, namespace);
   const [own, released]: [Run[], Run[]] = [[], []];
   for (let count = 0; count < runs; count += 1) {
-    own.push(await list(root, cluster, namespace));
+    own.push(await list(ROOT, cluster, namespace));
     released.push(await list(release.directory, cluster, namespace));
   }
   const medianOf = (all: readonly Run[], key: keyof Run): number =>

@@ -6,10 +6,10 @@ import { build } from '../support/build.ts';
 import { strippedArguments } from '../support/strip-types.ts';
 import type { Figure } from '../support/report.ts';
 import { median } from '../../harness/util/statistics.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
 const run = promisify(execFile);
-const root = join(import.meta.dirname, '../..');
-const entry = pathToFileURL(join(root, 'dist/testing/index.js')).href;
+const entry = pathToFileURL(join(ROOT, 'dist/testing/index.js')).href;
 const processes = 9;
 const starts = 20;
 
@@ -47,7 +47,7 @@ interface Started {
 
 async function inNewProcess(): Promise<Started> {
   const { stdout } = await run('node', strippedArguments('embedded/start-servers.ts'), {
-    cwd: root,
+    cwd: ROOT,
     env: { ...process.env, LEASEHOLD_BUILD: entry, STARTS: String(starts) },
   });
   return JSON.parse(stdout) as Started;

@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEvent } from '../../harness/cluster/elector.ts';
-import { root } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import {
   ELECTION,
   GO,
@@ -73,8 +73,8 @@ function peer(name: 'postgres' | 'redlock', host: string, port: number): HolderK
     name,
     command: ['node', '/bench/peers/contender.ts', name, '$(LOCK)', host, String(port)],
     mounts: {
-      '/bench/peers': join(root, 'bench/peers'),
-      '/bench/node_modules': realpathSync(join(root, 'node_modules')),
+      '/bench/peers': join(ROOT, 'bench/peers'),
+      '/bench/node_modules': realpathSync(join(ROOT, 'node_modules')),
     },
   };
 }

@@ -2,10 +2,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { preloadArguments, strippedArguments } from '../support/strip-types.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
-const root = join(import.meta.dirname, '../..');
-const build = join(root, 'dist', 'index.js');
-const program = join(root, 'dist', 'cli', 'main.js');
+const build = join(ROOT, 'dist', 'index.js');
+const program = join(ROOT, 'dist', 'cli', 'main.js');
 
 /** A process that holds a lock under `leasehold run`. */
 export interface Holder {
@@ -26,7 +26,7 @@ export async function holdSupervised(
   ];
   const args = [...preloadArguments(), program, 'run', '--', ...command];
   const supervisor = spawn('node', args, {
-    cwd: root,
+    cwd: ROOT,
     env: { ...environment, LEASEHOLD_BUILD: build, LEASEHOLD_BENCH_LOCK: lock },
     stdio: ['ignore', 'pipe', 'ignore'],
   });

@@ -12,10 +12,10 @@ import { memoryOf } from '../support/process-usage.ts';
 import type { Figure } from '../support/report.ts';
 import { Testbed } from '../support/testbed.ts';
 import { median } from '../../harness/util/statistics.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
 const run = promisify(execFile);
-const root = join(import.meta.dirname, '../..');
-const entry = pathToFileURL(join(root, 'dist/index.js')).href;
+const entry = pathToFileURL(join(ROOT, 'dist/index.js')).href;
 const runs = 25;
 const processes = 5;
 const heldLocks = 1_000;
@@ -71,12 +71,12 @@ export async function measure(): Promise<Figure[]> {
     ),
     ratio(
       'help',
-      await compared(helpOf(root), starting('--eval', '0')),
+      await compared(helpOf(ROOT), starting('--eval', '0')),
       'leasehold --help over node -e 0',
     ),
     ratio(
       'help/released',
-      await compared(helpOf(root), helpOf(release.directory)),
+      await compared(helpOf(ROOT), helpOf(release.directory)),
       `leasehold --help over that of ${release.version}`,
       MAX_SLOWDOWN,
     ),
@@ -99,12 +99,12 @@ interface Memory {
 async function memory(environment: Record<string, string>): Promise<Memory> {
   // The baseline process also loads pod-preload.ts, so that its memory is not attributed to the library.
   const idle = ['--input-type=module', '--eval', 'setInterval(() => {}, 1000)'];
-  const bare = spawn('node', [...preloadArguments(), ...idle], { cwd: root });
+  const bare = spawn('node', [...preloadArguments(), ...idle], { cwd: ROOT });
   const client = spawn(
     'node',
     [...preloadArguments(), ...strippedArguments('start/idle-client.ts')],
     {
-      cwd: root,
+      cwd: ROOT,
       env: { ...environment, LEASEHOLD_BUILD: entry, HELD_LOCKS: String(heldLocks) },
       stdio: ['pipe', 'pipe', 'inherit'],
     },
@@ -192,7 +192,7 @@ function ratio(
 }
 
 /** Measures the CPU time of an import in a new process. `leasehold` resolves to the package in `cwd`. */
-function importing(module: string, cwd = root): Timed {
+function importing(module: string, cwd = ROOT): Timed {
   const program = `const start = process.cpuUsage();
     await import('${module}');
     const { user, system } = process.cpuUsage(start);

@@ -5,9 +5,9 @@ import { loadAll } from 'js-yaml';
 import { cacheRoot, pinnedVersion } from '../cluster/binaries.ts';
 import { buildOnce } from '../cluster/go-build.ts';
 import type { Manifest } from './manifests.ts';
+import { ROOT } from '../util/root.ts';
 
 /** The project's root directory. Chart paths are relative to it. */
-export const root = join(import.meta.dirname, '../..');
 const helmModule = import.meta.dirname;
 
 export const chart = 'charts/leasehold';
@@ -38,7 +38,7 @@ export async function runHelm(
   // Ignore the user's own cluster and Helm namespace.
   const { KUBECONFIG: _, ...env } = process.env;
   const running = promisify(execFile)(await findHelm(), args, {
-    cwd: root,
+    cwd: ROOT,
     env: { ...env, HELM_NAMESPACE: 'default', ...environment },
     maxBuffer: 1 << 24,
   });

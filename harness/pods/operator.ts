@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { chart, findHelm, root } from '../helm/helm.ts';
+import { chart, findHelm } from '../helm/helm.ts';
+import { ROOT } from '../util/root.ts';
 import { eventually } from '../process/program.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
 import type { Line } from './pod-logs.ts';
@@ -18,7 +19,7 @@ export async function helm(world: World, ...args: readonly string[]): Promise<st
     ...helmEnvironment(world.surroundings.kubeconfig),
     HELM_NAMESPACE: world.namespace,
   };
-  const { stdout } = await promisify(execFile)(await helmPath(world), args, { cwd: root, env });
+  const { stdout } = await promisify(execFile)(await helmPath(world), args, { cwd: ROOT, env });
   return stdout;
 }
 

@@ -6,7 +6,8 @@ import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LOCK_GATE, LOCK_LABEL } from '../../src/protocol/pod-lock/request.ts';
-import { chart, root } from '../helm/helm.ts';
+import { chart } from '../helm/helm.ts';
+import { ROOT } from '../util/root.ts';
 import { runWithOutput, runCommand } from '../node/command.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
 
@@ -49,12 +50,12 @@ export async function deployExample(
     ],
     // Hide the chart's notes. The commands in the notes have no kubectl context, so they would run against the user's
     // current cluster.
-    { cwd: root, env: helmEnvironment(kubeconfig), stdio: ['ignore', 'ignore', 'inherit'] },
+    { cwd: ROOT, env: helmEnvironment(kubeconfig), stdio: ['ignore', 'ignore', 'inherit'] },
   );
 
   await using overlay = await mkdtempDisposable(join(tmpdir(), 'leasehold-example-'));
   for (const name of ['base', 'leader-service']) {
-    await cp(join(root, 'examples', name), join(overlay.path, name), { recursive: true });
+    await cp(join(ROOT, 'examples', name), join(overlay.path, name), { recursive: true });
   }
   const text = JSON.stringify(kustomization(target, deployedAt));
   await writeFile(join(overlay.path, 'kustomization.yaml'), text);
@@ -167,7 +168,7 @@ export async function suggestCommands(
 
 /** Writes a script that starts the kubectl plugin of this checkout. */
 export async function writePlugin(directory: string): Promise<void> {
-  const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
+  const plugin = [process.execPath, join(ROOT, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
   const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
   await writeFile(join(directory, 'kubectl-leasehold'), script, { mode: 0o755 });
 }

@@ -5,10 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheRoot } from '../cluster/binaries.ts';
 import { RELEASE } from './releases.ts';
+import { ROOT } from './root.ts';
 
 const run = promisify(execFile);
-
-const ROOT = join(import.meta.dirname, '../..');
 
 /** Thrown if a released version cannot be built. The message explains what is missing and how to fix the problem. */
 export class ReleasedUnavailableError extends Error {}

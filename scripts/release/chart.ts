@@ -1,7 +1,8 @@
 import { cp, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chart, root } from '../../harness/helm/helm.ts';
+import { chart } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import { VERSION } from '../../src/client/version.ts';
 import { plainManifests } from '../chart/generated.ts';
 
@@ -24,7 +25,7 @@ export async function packageChart(
   image: PushedImage | undefined,
 ): Promise<string> {
   await using copy = await mkdtempDisposable(join(tmpdir(), 'leasehold-chart-'));
-  await cp(join(root, chart), copy.path, { recursive: true });
+  await cp(join(ROOT, chart), copy.path, { recursive: true });
   if (image !== undefined) {
     const { repository, digest } = image;
     await replace(join(copy.path, 'values.yaml'), /(?<=^ {2}repository: )leasehold$/m, repository);

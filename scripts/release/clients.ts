@@ -2,7 +2,7 @@ import { cp, mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { ClusterUnavailableError } from '../../harness/cluster/errors.ts';
-import { root } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import { runWithOutput } from '../../harness/node/command.ts';
 import { findProgram } from '../../harness/node/packages.ts';
 import { VERSION } from '../../src/client/version.ts';
@@ -26,7 +26,7 @@ export async function buildWheel(directory: string): Promise<void> {
   await runWithOutput('python3', ['-m', 'venv', venv.path]);
   await runWithOutput(join(venv.path, 'bin/pip'), [
     ...['wheel', '--quiet', '--disable-pip-version-check', '--no-deps'],
-    ...['--wheel-dir', directory, join(root, 'clients/python')],
+    ...['--wheel-dir', directory, join(ROOT, 'clients/python')],
   ]);
 }
 
@@ -35,7 +35,7 @@ export async function buildJars(directory: string): Promise<void> {
   // Build a copy, so that no class of an earlier build gets into the jars.
   await using copy = await mkdtempDisposable(join(tmpdir(), 'leasehold-jars-'));
   const filter = (path: string): boolean => basename(path) !== 'target';
-  await cp(join(root, 'clients/java'), copy.path, { recursive: true, filter });
+  await cp(join(ROOT, 'clients/java'), copy.path, { recursive: true, filter });
   const args = ['--batch-mode', '--quiet', '-Dmaven.test.skip', 'package'];
   await runWithOutput('mvn', args, { cwd: copy.path });
   await cp(join(copy.path, 'pom.xml'), join(directory, `leasehold-parent-${VERSION}.pom`));

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { APIS } from '../../harness/clients/driver.ts';
 import { MAIN, Program } from '../../harness/process/program.ts';
 import type { EntryPoint, Kind } from '../standalone/contract/rules.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
 /** What the program does under its hold: see README.md. */
 export type Work =
@@ -36,8 +37,6 @@ export interface Task {
 
 /** Returns the command line of a program. */
 type Launcher = (task: Task) => readonly string[];
-
-const ROOT = join(import.meta.dirname, '../..');
 
 function node(entryPoint: string): Launcher {
   const program = join(ROOT, 'harness/clients/node/rule.ts');

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { load } from 'js-yaml';
 import { expect, test } from 'vitest';
-import { chart, root } from '../../harness/helm/helm.ts';
+import { chart } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import { installOperator, operatorMetrics } from '../../harness/pods/operator.ts';
 import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
@@ -46,7 +47,7 @@ test(
   'a crash loop fires both alerts of elections, and a scale to zero ends the one for the missing leader',
   async () => {
     await findPrometheus();
-    const alerts = load(await readFile(join(root, chart, 'files/alerts.yaml'), 'utf8'));
+    const alerts = load(await readFile(join(ROOT, chart, 'files/alerts.yaml'), 'utf8'));
     const rules = { groups: [{ name: 'leasehold', rules: alerts }] };
     const scrapes: Scrape[] = [];
     /** Scrapes the operator as Prometheus would, until the condition holds for the text and the alerts that fire. */
@@ -57,7 +58,8 @@ test(
         scrapes.push({ at, target: { namespace: 'leasehold', job: 'operator' }, text });
         const found = await evaluate({ rules, queries: [], scrapes, honorLabels: true });
         const firing = found.alerts.filter(
-          ({ labels, until }) => labels.election === 'leader' && at - until < 2 * SCRAPE_INTERVAL_MS,
+          ({ labels, until }) =>
+            labels.election === 'leader' && at - until < 2 * SCRAPE_INTERVAL_MS,
         );
         return holds(text, firing.map(({ name }) => name).sort());
       });

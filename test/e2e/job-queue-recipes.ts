@@ -3,7 +3,7 @@ import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { root } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
 import {
@@ -17,7 +17,7 @@ import { finish, untilTurn } from './locking-pods.ts';
 import { runSuggested } from './pod-lock-mistakes.ts';
 
 async function commandWith(text: string): Promise<string> {
-  const guide = await readFile(join(root, 'docs/guides/pod-locks.md'), 'utf8');
+  const guide = await readFile(join(ROOT, 'docs/guides/pod-locks.md'), 'utf8');
   return guide.split('\n').find((line) => line.startsWith('$ ') && line.includes(text)) ?? '';
 }
 

@@ -3,7 +3,8 @@ import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { chart, root } from '../../harness/helm/helm.ts';
+import { chart } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import { runCommand } from '../../harness/node/command.ts';
 import { imageFlags } from '../../harness/pods/helm.ts';
 import { helm, leadingOperator } from '../../harness/pods/operator.ts';
@@ -11,7 +12,7 @@ import type { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { LOCK_GATE, LOCK_LABEL } from '../../src/protocol/pod-lock/request.ts';
 
-export const RECIPES = join(root, 'examples/pod-locks');
+export const RECIPES = join(ROOT, 'examples/pod-locks');
 /** This file exists in a container after `finish` was called for its Pod. */
 export const FINISHED_FILE = '/dev/shm/finished';
 /** A shell command that runs until the test calls `finish`. Tests therefore do not depend on the machine's speed. */

@@ -9,9 +9,9 @@ import { surroundings } from '../../harness/pods/surroundings.ts';
 import { onlyIf } from '../support/conditions.ts';
 import { expectDisjoint, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
+import { ROOT } from '../../harness/util/root.ts';
 
 const { clients } = await surroundings();
-const root = join(import.meta.dirname, '../..');
 
 const world = useWorld();
 
@@ -49,7 +49,7 @@ async function deploy(
  * Python works.
  */
 async function installPython(): Promise<void> {
-  const directory = join(root, 'clients/python/leasehold');
+  const directory = join(ROOT, 'clients/python/leasehold');
   const modules = (await readdir(directory)).filter((file) => file.endsWith('.py'));
   const data: Record<string, string> = {
     'shared.py': await readFile(join(import.meta.dirname, 'app/shared.py'), 'utf8'),

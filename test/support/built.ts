@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { globSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { ROOT } from '../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 /** The inputs of the build. */
 const SOURCES = [
   'src/**',

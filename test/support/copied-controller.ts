@@ -3,7 +3,7 @@ import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readPage } from '../../harness/docs/tables.ts';
-import { root } from '../../harness/helm/helm.ts';
+import { ROOT } from '../../harness/util/root.ts';
 import { DIST, buildIfChanged } from './built.ts';
 
 /** Returns the text under a heading of the controller guide. */
@@ -20,8 +20,8 @@ export async function copyController(directory: string): Promise<string> {
   // In the real clone, `npm pack` would rebuild `dist` while other tests use it.
   const clone = join(directory, 'clone');
   await cp(DIST, join(clone, 'dist'), { recursive: true });
-  await cp(join(root, 'examples'), join(clone, 'examples'), { recursive: true });
-  const manifest = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as object;
+  await cp(join(ROOT, 'examples'), join(clone, 'examples'), { recursive: true });
+  const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as object;
   await writeFile(join(clone, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
 
   const commands = guideSection('Copy it').match(/(?<=^\$ ).*/gm) ?? [];

@@ -1,8 +1,7 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseCLI } from 'vitest/node';
-
-const ROOT = join(import.meta.dirname, '../..');
+import { ROOT } from '../../harness/util/root.ts';
 
 /**
  * Returns the file filters among Vitest's arguments that match no test file. Vitest fails only if none of them matches,

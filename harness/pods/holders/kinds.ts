@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
 import { FENCE_ANNOTATION, LOCK_GATE, LOCK_LABEL } from '../../../src/protocol/pod-lock/request.ts';
-import { root } from '../../helm/helm.ts';
+import { ROOT } from '../../util/root.ts';
 import type { Line } from '../pod-logs.ts';
 import type { E2eEnvironment } from '../surroundings.ts';
 
@@ -124,7 +124,7 @@ export function holderPod(
 
 /** Returns the container that `deploy/sidecar` adds to a Pod. */
 export function sidecarContainer(): { readonly name: string } {
-  const patch = load(readFileSync(join(root, 'deploy/sidecar/container.yaml'), 'utf8')) as {
+  const patch = load(readFileSync(join(ROOT, 'deploy/sidecar/container.yaml'), 'utf8')) as {
     spec: { template: { spec: { initContainers: [{ name: string }] } } };
   };
   return patch.spec.template.spec.initContainers[0];

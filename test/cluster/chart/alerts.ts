@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { chart, render, root } from '../../../harness/helm/helm.ts';
+import { chart, render } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { evaluate, findPrometheus, type Firing, type Scrape } from './prometheus.ts';
 
 /** Long enough to build Helm and the Prometheus engine on a machine without a cache. */
@@ -74,7 +75,7 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
   test('every alert has a test case and a section in docs/alerts.md', async () => {
     const names = rules.groups.flatMap((group) => group.rules.map(({ alert }) => alert));
     expect(Object.keys(cases)).toEqual(names);
-    const runbook = await readFile(join(root, 'docs/alerts.md'), 'utf8');
+    const runbook = await readFile(join(ROOT, 'docs/alerts.md'), 'utf8');
     for (const name of names) expect(runbook).toContain(`\n### ${name}\n`);
   });
 
@@ -125,7 +126,7 @@ function withAllSelected(expr: string, dashboard: string): string {
 
 /** Returns the queries of a Grafana dashboard that find a series in these scrapes. */
 export async function queriesWithData(file: string, scrapes: readonly Scrape[]): Promise<string[]> {
-  const text = await readFile(join(root, chart, 'files', file), 'utf8');
+  const text = await readFile(join(ROOT, chart, 'files', file), 'utf8');
   const { panels } = JSON.parse(text) as { panels: Panel[] };
   const queries = panels
     .flatMap(({ targets = [] }) => targets)
@@ -143,7 +144,7 @@ export async function expectSeries(
   { scrapes }: MonitoredWorld,
   isSelected: (panel: Pick<Panel, 'type'>) => boolean = () => true,
 ): Promise<void> {
-  const text = await readFile(join(root, chart, 'files', file), 'utf8');
+  const text = await readFile(join(ROOT, chart, 'files', file), 'utf8');
   const { panels } = JSON.parse(text) as { panels: Panel[] };
   expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
   const variables = [...text.matchAll(/label_values\((.+), (\w+)\)/g)].map(

@@ -7,7 +7,8 @@ import { leasehold } from './installed.ts';
 import { namespaceForPods } from './pod-locks/pods.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
-import { chart, root, runHelm, template } from '../../../harness/helm/helm.ts';
+import { chart, runHelm, template } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
 import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 
@@ -18,7 +19,7 @@ const parent = useDirectory();
 useTools();
 
 beforeAll(async () => {
-  await cp(join(root, chart), parent('charts/leasehold'), { recursive: true });
+  await cp(join(ROOT, chart), parent('charts/leasehold'), { recursive: true });
   await writeFile(
     parent('Chart.yaml'),
     `apiVersion: v2

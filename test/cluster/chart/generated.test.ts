@@ -7,19 +7,20 @@ import { describe, expect, test } from 'vitest';
 import { GENERATED_DIRECTORIES, generatedFiles } from '../../../scripts/chart/generated.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { useTools } from './fixture.ts';
-import { render, root, runHelm } from '../../../harness/helm/helm.ts';
+import { render, runHelm } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
 
 useTools();
 
 describe('the files generated from the chart', () => {
   test('are up to date (if not, run `npm run chart`)', async () => {
-    const files = await generatedFiles(root, runHelm);
+    const files = await generatedFiles(ROOT, runHelm);
     for (const [path, text] of files) {
-      expect(await readFile(join(root, path), 'utf8').catch(() => ''), path).toBe(text);
+      expect(await readFile(join(ROOT, path), 'utf8').catch(() => ''), path).toBe(text);
     }
     for (const directory of GENERATED_DIRECTORIES) {
-      const entries = await readdir(join(root, directory), { withFileTypes: true });
+      const entries = await readdir(join(ROOT, directory), { withFileTypes: true });
       for (const entry of entries.filter((each) => each.isFile())) {
         expect([...files.keys()]).toContain(`${directory}/${entry.name}`);
       }
@@ -28,7 +29,7 @@ describe('the files generated from the chart', () => {
 
   test('in deploy/ contain the same objects as the rendered chart, plus a Namespace', async () => {
     const { stdout } = await promisify(execFile)(await findKubectl(), ['kustomize', 'deploy'], {
-      cwd: root,
+      cwd: ROOT,
       maxBuffer: 1 << 24,
     });
     const built = byName(loadAll(stdout) as Manifest[]);

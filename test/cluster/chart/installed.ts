@@ -9,7 +9,8 @@ import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { definePrometheusKinds } from '../../../harness/cluster/custom-resources.ts';
 import { LEASE_POLICY, PolicyDenials } from '../../../harness/cluster/policy-denials.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
-import { root, runHelm } from '../../../harness/helm/helm.ts';
+import { runHelm } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import type { Manifest } from '../../../harness/helm/manifests.ts';
 
 /**
@@ -58,7 +59,7 @@ export class ChartCluster implements AsyncDisposable {
   /** @param input - the standard input, which kubectl reads as the file `-` */
   async kubectlWithInput(args: readonly string[], input = ''): Promise<string> {
     const env = { ...process.env, KUBECONFIG: this.cluster.kubeconfigPath };
-    const running = promisify(execFile)(await findKubectl(), args, { cwd: root, env });
+    const running = promisify(execFile)(await findKubectl(), args, { cwd: ROOT, env });
     running.child.stdin?.end(input);
     return (await running).stdout;
   }

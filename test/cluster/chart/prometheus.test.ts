@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { root } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
@@ -664,7 +664,7 @@ describe('Pod locks', () => {
   });
 
   test('have a remedy in docs/operations/troubleshooting.md for every kind of problem', async () => {
-    const runbook = await readFile(join(root, 'docs/operations/troubleshooting.md'), 'utf8');
+    const runbook = await readFile(join(ROOT, 'docs/operations/troubleshooting.md'), 'utf8');
     for (const kind of POD_LOCK_PROBLEM_KINDS) {
       expect(runbook).toContain(`\n| \`${kind}\` `);
     }

@@ -5,7 +5,8 @@ import { load } from 'js-yaml';
 import { describe, expect, test } from 'vitest';
 import { manifestsOf } from '../../../harness/docs/manifests.ts';
 import { useTools } from './fixture.ts';
-import { chart, render, root, runHelm, template } from '../../../harness/helm/helm.ts';
+import { chart, render, runHelm, template } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import {
   EVERYTHING,
   LOCK_SERVERS,
@@ -23,7 +24,7 @@ describe('the rendered chart', () => {
     'puts the values of %s.yaml into the expected fields',
     async (name) => {
       const manifests = await render('-f', `test/cluster/chart/${name}.yaml`);
-      const text = await readFile(join(root, `test/cluster/chart/expected/${name}.yaml`), 'utf8');
+      const text = await readFile(join(ROOT, `test/cluster/chart/expected/${name}.yaml`), 'utf8');
       for (const [object, expected] of Object.entries(load(text) as Record<string, object>)) {
         const [kind = '', called = ''] = object.split(' ');
         expect(find(manifests, kind, called), object).toMatchObject(expected);
@@ -177,7 +178,7 @@ describe('the rendered chart', () => {
   test('puts files/dashboard.json into the dashboard ConfigMap unchanged', async () => {
     const manifests = await render(...EVERYTHING);
     const { data } = find(manifests, 'ConfigMap', 'leasehold-dashboard');
-    const file = await readFile(join(root, chart, 'files/dashboard.json'), 'utf8');
+    const file = await readFile(join(ROOT, chart, 'files/dashboard.json'), 'utf8');
     expect(data?.['leasehold.json']?.trim()).toBe(file.trim());
   });
 
@@ -223,7 +224,7 @@ describe('the rendered chart', () => {
   });
 
   test('has the same version as package.json', async () => {
-    const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as {
+    const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as {
       version: string;
     };
     const shown = await runHelm(['show', 'chart', chart]);

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { chart, root } from '../../../harness/helm/helm.ts';
+import { chart } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
 /** The key used when a test generates an entry for a free-form map, such as labels or annotations. */
 export const NOTE = 'example.com/note';
@@ -42,7 +43,7 @@ export interface Leaf {
  * @param give - returns the value of a leaf, or undefined to omit it
  */
 export async function valuesBySchema(give: (leaf: Leaf) => unknown): Promise<unknown> {
-  const text = await readFile(join(root, chart, 'values.schema.json'), 'utf8');
+  const text = await readFile(join(ROOT, chart, 'values.schema.json'), 'utf8');
   const whole = JSON.parse(text) as Schema;
   return fill(whole, false);
 

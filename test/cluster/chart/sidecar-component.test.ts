@@ -10,8 +10,8 @@ import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { VERSION } from '../../../src/client/version.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
 const ALL = 'leasehold/deploy/sidecar';
 const OPT_IN = `${ALL}/opt-in`;
 const LABEL = 'leasehold.dev/sidecar';

@@ -3,7 +3,8 @@ import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { WorkloadKind } from '../../../src/diagnosis/workloads/workload.ts';
 import { FENCE_ANNOTATION } from '../../../src/protocol/pod-lock/request.ts';
-import { chart, root } from '../../../harness/helm/helm.ts';
+import { chart } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { RELEASE } from '../../../harness/util/releases.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { useDirectory } from '../../support/directory.ts';
@@ -32,7 +33,7 @@ useTools();
 
 beforeAll(async () => {
   const archive = directory('chart.tar');
-  await run('git', ['archive', '--output', archive, RELEASE.commit, chart], { cwd: root });
+  await run('git', ['archive', '--output', archive, RELEASE.commit, chart], { cwd: ROOT });
   await run('tar', ['-xf', archive, '-C', directory()]);
   site = await ChartCluster.open();
   return () => site[Symbol.asyncDispose]();

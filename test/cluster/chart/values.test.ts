@@ -2,7 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { useTools } from './fixture.ts';
-import { chart, render, renderFile, root, runHelm } from '../../../harness/helm/helm.ts';
+import { chart, render, renderFile, runHelm } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { EVERYTHING, find } from '../../../harness/helm/manifests.ts';
 import { NOTE, valuesBySchema } from './schema.ts';
 
@@ -13,7 +14,7 @@ test('helm lint passes', async () => {
 });
 
 test('the example values in docs/operations/install.md create a RoleBinding for each of the three teams', async () => {
-  const docs = await readFile(join(root, 'docs/operations/install.md'), 'utf8');
+  const docs = await readFile(join(ROOT, 'docs/operations/install.md'), 'utf8');
   const [, values = ''] = /```yaml\n(# values\.yaml\n[^]*?)```/.exec(docs) ?? [];
   const bindings = (await renderFile(values)).filter(
     ({ kind, metadata }) => kind === 'RoleBinding' && metadata.name === 'leasehold-application',
@@ -22,7 +23,7 @@ test('the example values in docs/operations/install.md create a RoleBinding for 
 });
 
 test('the monitoring values in docs/operations/install.md label everything that kube-prometheus-stack selects', async () => {
-  const docs = await readFile(join(root, 'docs/operations/install.md'), 'utf8');
+  const docs = await readFile(join(ROOT, 'docs/operations/install.md'), 'utf8');
   const [, values = ''] = /```yaml\n(metrics:\n[^]*?)```/.exec(docs) ?? [];
   const manifests = await renderFile(values, '--set', 'lockServers[0].name=orders');
   const selected = manifests.filter(({ metadata }) => metadata.labels?.release === 'monitoring');

@@ -5,7 +5,8 @@ import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts
 import { leasePath } from '../../../harness/cluster/helpers.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
 import { isBefore, serverVersion } from '../../../harness/cluster/version.ts';
-import { chart, root } from '../../../harness/helm/helm.ts';
+import { chart } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import type { Finding } from '../../../src/admin/commands/doctor/finding.ts';
 import { onlyIf } from '../../support/conditions.ts';
 import { useTools } from '../chart/fixture.ts';
@@ -103,7 +104,7 @@ describe('the guard protects a living holder, and lets others remove a dead one,
   });
 
   test("after the manual's uninstall of a rendered chart, which deletes all but the objects that Helm keeps", async () => {
-    const manual = await readFile(join(root, 'docs/operations/install.md'), 'utf8');
+    const manual = await readFile(join(ROOT, 'docs/operations/install.md'), 'utf8');
     const [, selector = ''] = /kubectl delete -f leasehold.yaml -l '(.*)'/.exec(manual) ?? [];
     const values =
       'guard.enabled=true,test=false,rbac.applications[0].namespace=default,rbac.applications[0].serviceAccounts={worker}';

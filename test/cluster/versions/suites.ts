@@ -8,6 +8,7 @@ import { REPORTERS } from '../../support/ledger.ts';
 import type { Pair } from '../../../harness/cluster/version-pairs.ts';
 import { versionOf } from './programs.ts';
 import { type Result, testedCommit } from './results.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
 /** The suites that depend on the API server or its storage, fastest first. */
 export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
@@ -33,8 +34,6 @@ export type Suite = (typeof SUITES)[number];
 export function isSupported(suite: Suite, { kubernetes }: Pair): boolean {
   return !kubernetes.startsWith('1.29.') || (suite !== 'guard' && suite !== 'pod-locks');
 }
-
-const root = join(import.meta.dirname, '../../..');
 
 /** The fields of vitest's JSON report that this file uses. */
 export interface Report {
@@ -71,7 +70,7 @@ export async function runSuite(
       ...[`--outputFile.json=${report}`, ...FOLDERS[suite]],
     ],
     {
-      cwd: root,
+      cwd: ROOT,
       env: {
         ...environment,
         KUBEBUILDER_ASSETS: assets,
@@ -106,7 +105,7 @@ export function outcomeOf({ testResults }: Report): Pick<Result, 'passed' | 'fai
     passed: tests.filter(({ status }) => status === 'passed').length,
     failed: [
       ...failed.map(({ fullName }) => fullName),
-      ...files.map(({ name }) => relative(root, name)),
+      ...files.map(({ name }) => relative(ROOT, name)),
     ],
   };
 }

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { glob, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { root } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import type { ApiServer, ClusterNetwork } from '../../../harness/cluster/api-server.ts';
 import type { LocalNode } from '../../../harness/node/node.ts';
 import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
@@ -130,7 +130,7 @@ export function leasehold(
   ...words: readonly string[]
 ): Promise<string> {
   const args = [
-    join(root, 'src/cli/main.ts'),
+    join(ROOT, 'src/cli/main.ts'),
     ...words,
     '--kubeconfig',
     kubeconfig,

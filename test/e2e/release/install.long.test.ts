@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
 import { commandOn } from '../../../harness/docs/commands.ts';
-import { root } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { ARCHITECTURES, findDaemonlessBuilder } from '../../../harness/image/builder.ts';
 import { baseImages } from '../../../harness/image/project.ts';
 import { runCommand, runWithOutput } from '../../../harness/node/command.ts';
@@ -56,10 +56,10 @@ beforeAll(async () => {
   registry = cleanup.use(await startRegistry(nodes, authority)).address;
   environment = { ...given, kubeconfig: nodes.cluster.kubeconfigPath };
 
-  await runWithOutput('npm', ['run', 'release', '--', '--registry', registry], { cwd: root });
-  await cp(join(root, 'release'), join(home, 'release'), { recursive: true });
-  await cp(join(root, 'harness/pods/app.ts'), join(home, 'app.ts'));
-  await cp(join(root, 'test/e2e/app/shared.py'), join(home, 'shared.py'));
+  await runWithOutput('npm', ['run', 'release', '--', '--registry', registry], { cwd: ROOT });
+  await cp(join(ROOT, 'release'), join(home, 'release'), { recursive: true });
+  await cp(join(ROOT, 'harness/pods/app.ts'), join(home, 'app.ts'));
+  await cp(join(ROOT, 'test/e2e/app/shared.py'), join(home, 'shared.py'));
   await writeFile(join(home, 'package.json'), '{ "type": "module" }');
   await sh(`npm install ./release/leasehold-${VERSION}.tgz`);
   await sh('python3 -m venv venv && venv/bin/pip install --no-index --target site release/*.whl');

@@ -4,7 +4,7 @@ import { vi } from 'vitest';
 import { cacheRoot } from '../../../harness/cluster/binaries.ts';
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
 import { commandOn } from '../../../harness/docs/commands.ts';
-import { root } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import { runWithOutput } from '../../../harness/node/command.ts';
 import { startNodes } from '../../../harness/node/node.ts';
 import { startRegistry } from '../../../harness/node/registry.ts';
@@ -44,7 +44,7 @@ needs(CURRENT_BUILDAH, OLDEST_HELM).test(
     };
     const run = (page: string, start: string): Promise<void> => {
       const command = commandOn(page, start).replaceAll('registry.example.com', registry.address);
-      return runWithOutput('bash', ['-ec', command], { cwd: root, env });
+      return runWithOutput('bash', ['-ec', command], { cwd: ROOT, env });
     };
 
     await run('README.md', 'npm run release');

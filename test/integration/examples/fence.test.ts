@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
 it('leasehold fence exits with a usage error for invalid arguments', async () => {
   const wrong = [
@@ -17,9 +18,8 @@ it('leasehold fence exits with a usage error for invalid arguments', async () =>
 });
 
 it('no example or documentation page declares a 64-bit column for fencing tokens', () => {
-  const root = join(import.meta.dirname, '../../..');
-  const files = globSync('{docs,examples}/**/*.{md,prisma,sql,ts}', { cwd: root });
+  const files = globSync('{docs,examples}/**/*.{md,prisma,sql,ts}', { cwd: ROOT });
   expect(files).toContain(join('examples', 'coupons', 'schema.sql'));
   const narrow = /\b(fence|token) +(bigint|int8|int|integer)\b/i;
-  expect(files.filter((file) => narrow.test(readFileSync(join(root, file), 'utf8')))).toEqual([]);
+  expect(files.filter((file) => narrow.test(readFileSync(join(ROOT, file), 'utf8')))).toEqual([]);
 });

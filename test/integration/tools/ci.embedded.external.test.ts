@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { installed, needs } from '../../support/conditions.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { unmatchedFilters } from '../../support/filters.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
 const directory = useDirectory();
 
 needs(installed('bash')).test('the last lines of a failed CI run name the failed tests', () => {

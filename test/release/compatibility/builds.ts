@@ -2,8 +2,7 @@ import { copyFile, cp, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DIST, buildIfChanged } from '../../support/built.ts';
 import { findRelease, RELEASE_DIRECTORY } from '../../../harness/util/released-build.ts';
-
-const ROOT = join(import.meta.dirname, '../../..');
+import { ROOT } from '../../../harness/util/root.ts';
 
 /**
  * The directories of the released and the current version of the package. Each has the layout of an installed npm

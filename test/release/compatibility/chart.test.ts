@@ -11,6 +11,7 @@ import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
 import type { Schema } from '../../cluster/chart/schema.ts';
 import { unlisted } from '../breaks.ts';
 import { PACKAGES } from './builds.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
 const MIN_KEYWORDS = ['minimum', 'minLength', 'minItems'];
 const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
@@ -74,7 +75,6 @@ function incompatibilities(
 }
 
 describe('the chart, compared with the released chart,', () => {
-  const root = join(import.meta.dirname, '../../..');
   /** The Helm values files from the chart tests of the released version. */
   const files = globSync(join(PACKAGES.released, 'test/cluster/chart/*.yaml'));
   const values: [string, string[]][] = [
@@ -90,7 +90,7 @@ describe('the chart, compared with the released chart,', () => {
   beforeAll(async () => {
     expect(files).not.toEqual([]);
     await findHelm();
-    await cp(join(root, chart), reused(), { recursive: true });
+    await cp(join(ROOT, chart), reused(), { recursive: true });
     await cp(join(PACKAGES.released, chart, 'values.yaml'), reused('values.yaml'));
   }, 900_000);
 

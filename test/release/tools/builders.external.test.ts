@@ -3,7 +3,7 @@ import { copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createAuthority } from '../../../harness/cluster/certificates.ts';
-import { root } from '../../../harness/helm/helm.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 import {
   ARCHITECTURES,
   type Builder,
@@ -104,7 +104,7 @@ function testBuilder(tool: Tool): void {
     async (title, architecture) => {
       const target = architecture ?? HOST_ARCHITECTURE;
       const steps = [
-        ...((await readFile(join(root, 'Dockerfile'), 'utf8')).match(/^(ARG|FROM|WORKDIR) .*/gm) ??
+        ...((await readFile(join(ROOT, 'Dockerfile'), 'utf8')).match(/^(ARG|FROM|WORKDIR) .*/gm) ??
           []),
         // A COPY fails if its stage has the wrong architecture.
         `COPY --from=build /${HOST_ARCHITECTURE} /build`,

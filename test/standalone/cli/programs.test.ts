@@ -12,8 +12,8 @@ import { beforeEach, expect, it } from 'vitest';
 import { isLocal } from '../../../src/cli-runtime/invocation.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from '../support/local-server.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
 /** Election names for the fake API server. There are so many that the CLI's output exceeds the buffer of a pipe. */
 const ELECTIONS = Array.from(
   { length: 1_500 },

@@ -5,6 +5,7 @@ import type * as Redlock from '../../../src/adapters/redlock/index.ts';
 import type * as Library from '../../../src/index.ts';
 import type * as Server from '../../../src/lock-server/server/serve.ts';
 import type * as Testing from '../../../src/testing/index.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
 /** The entry points of one version. Programs must not import the library in any other way. */
 export interface Build {
@@ -15,8 +16,6 @@ export interface Build {
   /** Runs a lock server in a given client. No package exports that, so it comes from the version's sources. */
   readonly server: typeof Server;
 }
-
-const ROOT = join(import.meta.dirname, '../../..');
 
 /** @param release - the directory of a released package; by default, the sources of the checkout are loaded */
 export async function loadBuild(release: string | undefined): Promise<Build> {

@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { useDirectory } from '../../support/directory.ts';
 import { neverRun, type LedgerEntry } from '../../support/ledger.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
 const directory = useDirectory();
 
 test('the ledger names the tests under onlyIf(false) in every project, and the files of no project', async () => {

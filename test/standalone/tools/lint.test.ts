@@ -3,8 +3,8 @@ import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useDirectory } from '../../support/directory.ts';
+import { ROOT } from '../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
 const directory = useDirectory();
 
 const IMPORTS = 'eslint(no-restricted-imports)';

@@ -7,8 +7,8 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterAccess } from '../../../../harness/cluster/access.ts';
 import { findKubectl } from '../../../../harness/cluster/binaries.ts';
 import { sharedCluster } from '../../../../harness/cluster/shared.ts';
+import { ROOT } from '../../../../harness/util/root.ts';
 
-const ROOT = join(import.meta.dirname, '../../../..');
 const NAMESPACE = 'leasehold-examples';
 const names = globSync('examples/*/play.ts', { cwd: ROOT })
   .map((path) => join(path, '..'))

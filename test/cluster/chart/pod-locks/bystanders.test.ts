@@ -8,7 +8,8 @@ import { ROLE_LABEL } from '../../../../src/protocol/lease.ts';
 import { LOCK_LABEL } from '../../../../src/protocol/pod-lock/request.ts';
 import { leasePath } from '../../../../harness/cluster/helpers.ts';
 import { LEASE_POLICY } from '../../../../harness/cluster/policy-denials.ts';
-import { chart, root } from '../../../../harness/helm/helm.ts';
+import { chart } from '../../../../harness/helm/helm.ts';
+import { ROOT } from '../../../../harness/util/root.ts';
 import { eventually } from '../../../../harness/process/program.ts';
 import { useTools } from '../fixture.ts';
 import { ChartCluster } from '../installed.ts';
@@ -77,7 +78,7 @@ test('the Jobs and Leases that a removed namespace has left behind can be delete
 test('an upgrade to another version rewrites no policy that has not changed', async () => {
   const next = await mkdtemp(join(tmpdir(), 'leasehold-next-'));
   onTestFinished(() => rm(next, { recursive: true }));
-  await cp(join(root, chart), next, { recursive: true });
+  await cp(join(ROOT, chart), next, { recursive: true });
   const description = await readFile(join(next, 'Chart.yaml'), 'utf8');
   const bumped = description.replaceAll(/^(version|appVersion): .*/gm, '$1: 99.0.0');
   await writeFile(join(next, 'Chart.yaml'), bumped);

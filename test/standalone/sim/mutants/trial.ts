@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { mutate, type Evidence, type Mutant } from './mutant.ts';
+import { ROOT } from '../../../../harness/util/root.ts';
 
-const ROOT = resolve(import.meta.dirname, '../../../..');
 const COPIED = ['src', 'test', 'harness', 'package.json'];
 /** The timeout for one mutant. It is long enough to run all of the mutant's seeds, even on a slow machine. */
 const TIMEOUT_MS = 600_000;
