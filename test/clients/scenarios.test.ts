@@ -279,7 +279,10 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const leader = await driver.ok('leader', { name });
     expect(leader).toMatchObject({ led: 'true', name: expect.stringMatching(/./) as string });
     await finish();
-    expect(await driver.ok('leader', { name })).toMatchObject(nobody);
+    // A client waits only briefly for its release, which the sidecar then completes by itself.
+    await eventually('no leader', async () => {
+      return (await driver.ok('leader', { name })).led === nobody.led;
+    });
   });
 
   onlyIf(kind === 'client').test(
