@@ -77,7 +77,7 @@ export class BackupPods implements Disposable {
   #create(): void {
     this.#created += 1;
     this.#cluster.addPod({
-      metadata: { name: `${LOCK}-${String(this.#created)}`, labels: { [LOCK_LABEL]: LOCK } },
+      metadata: { name: `${LOCK}-${this.#created}`, labels: { [LOCK_LABEL]: LOCK } },
       spec: {
         restartPolicy: 'Never',
         terminationGracePeriodSeconds: RUN_MS / 1_000,

@@ -136,7 +136,7 @@ export class Cluster implements AsyncDisposable {
     const headers = { authorization: `Bearer ${adminToken}`, 'content-type': type };
     const { status } = handler.handle({ method, url, headers, body: JSON.stringify(body) });
     if (status >= 400 && status !== 404) {
-      throw new Error(`${method} ${url} was answered with ${String(status)}`);
+      throw new Error(`${method} ${url} was answered with ${status}`);
     }
   }
 }

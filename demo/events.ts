@@ -71,13 +71,13 @@ export interface TimedEvent {
 /** Formats a duration like `0:07`. */
 export function clockText(ms: number): string {
   const seconds = Math.floor(ms / 1_000);
-  return `${String(Math.floor(seconds / 60))}:${String(seconds % 60).padStart(2, '0')}`;
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }
 
 /** Formats a duration like `0:07.3`. */
 export function momentText(ms: number): string {
   const tenths = Math.floor((ms % 1_000) / 100);
-  return `${clockText(ms)}.${String(tenths)}`;
+  return `${clockText(ms)}.${tenths}`;
 }
 
 /** Formats a duration in milliseconds or, above one second, in tenths of a second. */
@@ -86,7 +86,7 @@ export function durationText(ms: number): string {
 }
 
 export function counted(count: number, one: string, many: string): string {
-  return `${String(count)} ${count === 1 ? one : many}`;
+  return `${count} ${count === 1 ? one : many}`;
 }
 
 export function eventText(event: DemoEvent): string {
@@ -94,13 +94,13 @@ export function eventText(event: DemoEvent): string {
     case 'server':
       return `API server at ${event.url}; 2 lock servers and 5 workers start`;
     case 'started':
-      return `${event.worker} starts, pid ${String(event.pid)}${event.replaced === undefined ? '' : `, for ${event.replaced}`}`;
+      return `${event.worker} starts, pid ${event.pid}${event.replaced === undefined ? '' : `, for ${event.replaced}`}`;
     case 'holds':
-      return `${event.worker} holds the lock${handoverText(event.handover)}, fence ${String(event.fence)}; ${queueText(event.queue)}`;
+      return `${event.worker} holds the lock${handoverText(event.handover)}, fence ${event.fence}; ${queueText(event.queue)}`;
     case 'pod-runs':
       return `Pod ${event.pod} runs, fence ${event.fence ?? 'none'}; ${queueText(event.gated)}`;
     case 'leads':
-      return `${event.worker} leads, fence ${String(event.fence)}`;
+      return `${event.worker} leads, fence ${event.fence}`;
     case 'died':
       return `${event.worker} is killed (${event.signal})${rolesText(event)}`;
     case 'server-died':
@@ -116,7 +116,7 @@ export function eventText(event: DemoEvent): string {
     case 'recovered':
       return `RECOVERED in ${durationText(event.ms)}: the ${event.what} of ${event.from} goes to ${event.worker}`;
     case 'refused':
-      return `REFUSED: the write of ${event.worker}, its fence ${String(event.fence)} is below ${String(event.highest)}`;
+      return `REFUSED: the write of ${event.worker}, its fence ${event.fence} is below ${event.highest}`;
   }
 }
 

@@ -82,7 +82,7 @@ export class History {
     if (!accepted) this.#staleRefused += 1;
     const turn = this.#turns.get(resource);
     if (turn && this.#isOverlap(turn, operation)) {
-      this.#overlapping.add(`${resource} ${worker} ${String(fence)}`);
+      this.#overlapping.add(`${resource} ${worker} ${fence}`);
     }
     // Any operation may be the holder's last, so always record the time. The next operation overwrites this value.
     const handedOverAt = kind === 'write' && accepted && contended && valid ? at : undefined;

@@ -56,7 +56,7 @@ function lockRow({ lock: { holder, state, heldMs, fence } }: Board): Row {
   if (holder === undefined) return [label('lock'), ['nobody holds it', 'dim']];
   if (state !== 'running') return faultyHolderRow('lock', holder, `is ${state} and holds it`);
   const since = heldMs === undefined ? '' : ` for ${secondsText(heldMs)}`;
-  const token = fence === undefined ? '' : `, fence ${String(fence)}`;
+  const token = fence === undefined ? '' : `, fence ${fence}`;
   return [label('lock'), [holder, 'green'], [` holds it${since}${token}`]];
 }
 
@@ -71,7 +71,7 @@ function leaderRow({ leader }: Board): Row {
   return [
     label('leader'),
     [leader.leader, 'green'],
-    [` leads for ${secondsText(ledMs)}, term ${String(term)}`],
+    [` leads for ${secondsText(ledMs)}, term ${term}`],
   ];
 }
 
@@ -94,7 +94,7 @@ function workerRow(worker: WorkerRow, board: Board): Row {
   const leads = board.leader?.leader === name ? 'leads' : '';
   return [
     [name.padEnd(LABEL_WIDTH)],
-    [`pid ${String(pid)}`.padEnd(13), 'dim'],
+    [`pid ${pid}`.padEnd(13), 'dim'],
     [counted(turns, 'turn', 'turns').padEnd(10)],
     [leads.padEnd(7), 'green'],
     colour ? [state, colour] : [state],
@@ -113,7 +113,7 @@ function stateOf({ name, state }: WorkerRow, { lock }: Board): [string, Colour?]
     case 'running': {
       if (holds) return ['HOLDS THE LOCK', 'green'];
       const position = lock.queue.indexOf(name) + 1;
-      return position === 0 ? ['idle', 'dim'] : [`waiting, number ${String(position)}`];
+      return position === 0 ? ['idle', 'dim'] : [`waiting, number ${position}`];
     }
   }
 }
@@ -186,9 +186,9 @@ function isNotable(event: DemoEvent): boolean {
 
 function footRows({ kubeconfig, page, ttlSeconds }: Board, columns: number): Row[] {
   const lines = commands(kubeconfig).flatMap((command) => wrapped(command, columns));
-  const ttl = `ttl ${String(ttlSeconds)} s (usually 15 s). Ctrl-C ends.`;
+  const ttl = `ttl ${ttlSeconds} s (usually 15 s). Ctrl-C ends.`;
   // The URL can be split across lines, because browsers strip line breaks from a pasted URL.
-  const address = `Play: ${page}`.match(new RegExp(`.{1,${String(columns)}}`, 'g')) ?? [];
+  const address = `Play: ${page}`.match(new RegExp(`.{1,${columns}}`, 'g')) ?? [];
   return [
     ...address.map((line): Row => [[line]]),
     [[`${ttl} From another terminal in this directory:`, 'dim']],

@@ -47,7 +47,7 @@ export function panelOf(board: Board, manual: ManualState): Panel {
 function hintOf({ lock, workers, ttlSeconds }: Board, manual: ManualState): string {
   const { holder, state } = lock;
   const { chosen, latest, isManual } = manual;
-  const expires = `The lock expires after about ${String(ttlSeconds)} s, and the next worker gets it.`;
+  const expires = `The lock expires after about ${ttlSeconds} s, and the next worker gets it.`;
   if (holder !== undefined && state === 'dead') {
     return `${holder} was killed while it had the lock. ${expires}`;
   }
@@ -108,8 +108,7 @@ function stateOf(
         return { tone: 'good', state: 'has the lock', text: coming ?? tokenText(lock.fence) };
       }
       if (position === 0) return { tone: 'quiet', state: 'idle', text: coming ?? 'between turns' };
-      const where =
-        position === 1 ? 'next in the queue' : `number ${String(position)} in the queue`;
+      const where = position === 1 ? 'next in the queue' : `number ${position} in the queue`;
       return { tone: 'quiet', state: 'waiting', text: coming ?? where };
     }
   }

@@ -20,7 +20,7 @@ const { stdout } = process;
 export async function play(options: Options, signal: AbortSignal): Promise<number> {
   const figures = await runWithView(options, signal);
   const hint = signal.aborted ? [] : noHandoverHint(figures);
-  const lines = ['', ...summaryLines(figures), ...hint, '', `  seed ${String(options.seed)}`, ''];
+  const lines = ['', ...summaryLines(figures), ...hint, '', `  seed ${options.seed}`, ''];
   stdout.write(lines.join('\n'));
   return hasNoOverlaps(figures) ? 0 : 1;
 }
@@ -42,7 +42,7 @@ function plainLines({ at, event }: TimedEvent): string[] {
   return [
     line,
     `        kill and freeze workers yourself: ${event.page}`,
-    `        ttl ${String(TTL_SECONDS)} s (15 s by default): roughly the time to recover from a crash`,
+    `        ttl ${TTL_SECONDS} s (15 s by default): roughly the time to recover from a crash`,
     '        Pods take turns by a label: the operator is real, the kubelet simulated',
     '        the same state from another terminal, in this directory:',
     ...commands(event.kubeconfig).map((command) => `          ${command}`),

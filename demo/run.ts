@@ -69,9 +69,7 @@ function wholeNumber(
   if (text === undefined) return undefined;
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-  throw new UsageError(
-    `${option} must be a whole number from ${String(min)} to ${String(max)}, not ${text}`,
-  );
+  throw new UsageError(`${option} must be a whole number from ${min} to ${max}, not ${text}`);
 }
 
 async function main(): Promise<number> {

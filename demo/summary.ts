@@ -24,9 +24,9 @@ export function summaryLines(figures: Stats): string[] {
       recoveryText(crashes),
     ],
     [counted(freezes.length, 'freeze', 'freezes'), recoveryText(freezes)],
-    [`${String(staleRefused)} refused`, 'late writes of former holders, by their fencing tokens'],
+    [`${staleRefused} refused`, 'late writes of former holders, by their fencing tokens'],
     [
-      `${String(overlaps)} overlaps`,
+      `${overlaps} overlaps`,
       `of holders, in ${counted(operations, 'operation', 'operations')} that the protected resources saw`,
     ],
     [
@@ -62,6 +62,6 @@ function recoveryText(interruptions: readonly Interruption[]): string {
     if (times.length > 0) parts.push(`${what} taken over after ${times.join(', ')}`);
   }
   const open = interruptions.filter(({ recoveredMs }) => recoveredMs === undefined).length;
-  if (open > 0) parts.push(`${String(open)} of them not yet recovered at the end`);
+  if (open > 0) parts.push(`${open} of them not yet recovered at the end`);
   return parts.join('; ');
 }

@@ -107,7 +107,7 @@ export class Workers implements AsyncDisposable {
     while (!signal.aborted) {
       this.#started += 1;
       const { kind, ttlSeconds } = this.#settings;
-      const name = `${kind}-${String(this.#started)}`;
+      const name = `${kind}-${this.#started}`;
       const kubeconfig = await this.#cluster.createPod(name);
       if (isAborted(signal)) return;
       const seed = Math.floor(this.#random.between(0, 1e9));
@@ -134,7 +134,7 @@ export class Workers implements AsyncDisposable {
       if (isAborted(signal)) return;
       const { code, errors } = death;
       if (code !== null && code !== 0) {
-        throw new Error(`${name} failed with exit code ${String(code)}:\n${errors}`);
+        throw new Error(`${name} failed with exit code ${code}:\n${errors}`);
       }
       this.#cluster.failPod(name);
       const collectedAfter = code === 0 ? 0 : POD_COLLECTED_AFTER_MS;

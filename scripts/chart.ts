@@ -18,4 +18,4 @@ for (const directory of GENERATED_DIRECTORIES) {
   }
 }
 for (const [path, text] of files) await writeFile(join(ROOT, path), text);
-console.log(`${String(files.size)} files written`);
+console.log(`${files.size} files written`);

@@ -23,7 +23,7 @@ const sources = [
 for (const file of globSync(sources, { exclude })) {
   for (const block of blocksOf(readFileSync(file, 'utf8'))) {
     count += 1;
-    const name = `${file.replace(/\W+/g, '-')}-${String(count)}.ts`;
+    const name = `${file.replace(/\W+/g, '-')}-${count}.ts`;
     // The export turns each block into a module, so that top-level await works and names do not clash.
     writeFileSync(join(directory, name), `// ${file}\n${block}\nexport {};\n`);
   }
@@ -53,5 +53,5 @@ writeFileSync(
   }),
 );
 const { status } = spawnSync('tsc', ['-p', project], { stdio: 'inherit' });
-console.log(`${String(count)} examples type-checked`);
+console.log(`${count} examples type-checked`);
 process.exitCode = status ?? 1;

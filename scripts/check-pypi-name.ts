@@ -23,5 +23,5 @@ if (wrong.length > 0) {
   console.error('On PyPI, leasehold is an unrelated project. Install it from a path, a wheel or a');
   console.error('git URL, as clients/python/README.md does.');
 }
-console.log(`${String(files.length)} files checked for the name on PyPI`);
+console.log(`${files.length} files checked for the name on PyPI`);
 process.exitCode = wrong.length === 0 ? 0 : 1;

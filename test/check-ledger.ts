@@ -21,7 +21,7 @@ const missing = neverRun(
   files,
   lines.map((line) => JSON.parse(line) as LedgerEntry),
 );
-if (missing.length === 0) console.log(`every test of ${String(files.length)} files has run`);
+if (missing.length === 0) console.log(`every test of ${files.length} files has run`);
 else {
   console.error(`These tests ran in no project:\n${missing.map((name) => `  ${name}\n`).join('')}`);
   console.error(

@@ -10,7 +10,7 @@ const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];
 const held: Held[] = [];
 
-const lockOf = (index: number): string => `lock-${String(process.pid)}-${String(index)}`;
+const lockOf = (index: number): string => `lock-${process.pid}-${index}`;
 
 async function each(task: (client: Leasehold, lock: string) => Promise<unknown>): Promise<void> {
   const left = clients.entries();

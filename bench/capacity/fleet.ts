@@ -103,11 +103,11 @@ export async function measure(): Promise<Figure[]> {
 }
 
 async function holding(fleet: Fleet, ttl: number): Promise<Figure[]> {
-  const name = `hold${String(ttl)}`;
-  const start = await fleet.hold(name, `${String(ttl)}s`);
+  const name = `hold${ttl}`;
+  const start = await fleet.hold(name, `${ttl}s`);
   // Measure for a whole number of renewal intervals.
   const seconds = Math.max(40, ttl / 15);
-  const costs = await fleet.costs(name, `that hold a lock, TTL ${String(ttl)} s`, seconds);
+  const costs = await fleet.costs(name, `that hold a lock, TTL ${ttl} s`, seconds);
   return [start, ...costs, await fleet.lost(name)];
 }
 
@@ -158,13 +158,13 @@ class Fleet {
     const rate = (of: Exclude<keyof TotalUsage, 'at'>): number =>
       (after[of] - before[of]) / (after.at - before.at);
     const memory = (after.memory / 2 ** 20).toFixed(0);
-    const servers = `${String(this.#cluster.apiServers.length)} API servers with ${memory} MiB`;
+    const servers = `${this.#cluster.apiServers.length} API servers with ${memory} MiB`;
     return [
       {
         name: `${name}Requests`,
         value: rate('requests'),
         atMost: max,
-        meaning: `requests per second from ${String(clients)} clients ${which}`,
+        meaning: `requests per second from ${clients} clients ${which}`,
       },
       { name: `${name}Watches`, value: after.watches, meaning: 'open watches of Leases' },
       {
@@ -195,7 +195,7 @@ class Fleet {
       apiServers.map(async ({ port }) => {
         const access = new ClusterAccess({
           ...connection,
-          url: `https://127.0.0.1:${String(port)}`,
+          url: `https://127.0.0.1:${port}`,
         });
         return serverUsage(this.#cluster, access).finally(() => access.close());
       }),

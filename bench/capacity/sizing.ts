@@ -83,7 +83,7 @@ async function lockRecord(cluster: Cluster, path: string, count: number): Promis
   }
   let lease = await cluster.expect<Lease>('POST', path, {
     metadata: {
-      name: `lock-${String(count)}`,
+      name: `lock-${count}`,
       labels: { 'leasehold.dev/role': 'lock' },
       annotations,
     },
@@ -99,9 +99,9 @@ async function lockRecord(cluster: Cluster, path: string, count: number): Promis
     1,
   );
   return {
-    name: `lock${String(count)}Bytes`,
+    name: `lock${count}Bytes`,
     value: cost.put,
-    meaning: `key and value of a lock with ${String(count)} waiters; ${cost.file.toFixed(0)} bytes in etcd's file`,
+    meaning: `key and value of a lock with ${count} waiters; ${cost.file.toFixed(0)} bytes in etcd's file`,
   };
 }
 

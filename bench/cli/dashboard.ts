@@ -118,7 +118,7 @@ async function firstRenders(browser: Browser, address: string): Promise<Figure[]
     times.push(performance.now() - start);
     await context.close();
   }
-  const meaning = `time from navigation to the first rows, with ${String(fewLocks)} locks; the slowest took ${quantile(times, 1).toFixed(0)} ms`;
+  const meaning = `time from navigation to the first rows, with ${fewLocks} locks; the slowest took ${quantile(times, 1).toFixed(0)} ms`;
   return [{ name: 'firstPictureMs', value: median(times), meaning }];
 }
 
@@ -153,12 +153,8 @@ async function motion(
   }
   const changed = await takeFrames(page);
   return [
-    frames('scroll', scrolled, `while scrolling ${String(manyLocks)} locks`),
-    frames(
-      'changes',
-      changed,
-      `while ${String(changesPerSecond)} locks per second change their holder`,
-    ),
+    frames('scroll', scrolled, `while scrolling ${manyLocks} locks`),
+    frames('changes', changed, `while ${changesPerSecond} locks per second change their holder`),
     {
       name: 'jump',
       value: jump,

@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'seconds',
       value: medianOf(own, 'seconds'),
-      meaning: `leasehold ls of ${String(leases)} Leases, from start to exit`,
+      meaning: `leasehold ls of ${leases} Leases, from start to exit`,
     },
     {
       name: 'seconds/released',
@@ -73,7 +73,7 @@ async function list(directory: string, cluster: ClusterAccess, namespace: string
   ]);
   const seconds = (monotonic() - start) / 1_000;
   const lines = output.trim().split('\n').length;
-  if (lines < leases) throw new Error(`leasehold ls has shown ${String(lines)} lines only`);
+  if (lines < leases) throw new Error(`leasehold ls has shown ${lines} lines only`);
   return { seconds, mebibytes: Number(memory) / 1_024 };
 }
 
@@ -98,7 +98,7 @@ async function fill(cluster: ClusterAccess, namespace: string): Promise<void> {
       const entry = `v=1 session=${session} uid=${metadata.uid} ttl=15 mode=exclusive`;
       await cluster.expect('POST', path, {
         metadata: {
-          name: `lock-${String(index)}`,
+          name: `lock-${index}`,
           labels: { 'leasehold.dev/role': 'lock' },
           annotations: { [`holder.leasehold.dev/${suffix}-1`]: entry },
         },

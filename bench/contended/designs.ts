@@ -29,8 +29,8 @@ export async function measure(): Promise<Figure[]> {
   await run('watch', turnMilliseconds);
   const figures: Figure[] = [];
   for (const [design, holdMs] of scenarios) {
-    const about = `${design}, held for ${String(holdMs)} ms`;
-    figures.push(...figuresOf(`/${design}${String(holdMs)}`, about, [await run(design, holdMs)]));
+    const about = `${design}, held for ${holdMs} ms`;
+    figures.push(...figuresOf(`/${design}${holdMs}`, about, [await run(design, holdMs)]));
   }
   return figures;
 }

@@ -24,7 +24,7 @@ interface Scenario {
 const scenarios: readonly Scenario[] = [
   ...[2, 8, 32, 64].map((processes) => ({
     name: String(processes),
-    about: `${String(processes)} processes`,
+    about: `${processes} processes`,
     processes,
     workload: steady,
   })),
@@ -74,7 +74,7 @@ export async function measure(): Promise<Figure[]> {
   for (const { processes, workload, samples, baselines } of [...results, ...results.toReversed()]) {
     samples.push(await sample(testbed, workers.slice(0, processes), workload));
     if (workload !== steady) continue;
-    const lock = `least-${String(processes)}-${String(baselines.length)}`;
+    const lock = `least-${processes}-${baselines.length}`;
     await watcher.call('watch', [lock, processes]);
     const turns = await writer.call<number>('contend', [lock, processes, ...window()]);
     baselines.push((turns / windowMilliseconds) * 1_000);

@@ -23,7 +23,7 @@ export type Design = 'watch' | 'label' | 'poll' | 'rejoin';
 const nearFront = 3;
 const maxPollMilliseconds = 200;
 const bare = new BareClient();
-const id = `${String(process.pid)}-1`;
+const id = `${process.pid}-1`;
 const labelOf = (waiter: string): string => `near.leasehold.dev/${waiter}`;
 
 /** The first entry of the queue counts as the holder. */

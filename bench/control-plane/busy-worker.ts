@@ -28,7 +28,7 @@ let orders = 0;
 /** Takes a lock of its own, as the handler of a request would. Returns whether that succeeded. */
 function call(): Promise<boolean> {
   orders += 1;
-  const lock = leasehold.lock(`order-${String(orders)}`);
+  const lock = leasehold.lock(`order-${orders}`);
   return lock.run(() => true, { timeout: CALL_TIMEOUT_MS }).catch(() => false);
 }
 
@@ -53,7 +53,7 @@ serve({
     const campaigns = Array.from({ length: count }, async (_, index) => {
       // Spread the renewals evenly over their interval.
       await sleep((index * 2 * RETRY_PERIOD_MS) / count);
-      return leasehold.election(`tenant-${String(index)}`).acquire();
+      return leasehold.election(`tenant-${index}`).acquire();
     });
     terms = await Promise.all(campaigns);
   },

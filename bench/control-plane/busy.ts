@@ -67,7 +67,7 @@ async function manyElections({ balancer, startClient }: Setup): Promise<Figure[]
   await balancer.failOver(6_000);
   // Whatever has not been renewed since the outage began has expired after this time.
   await sleep(7_000);
-  const meaning = `of ${String(ELECTIONS)} terms and one lock, after 6 s of silent connections`;
+  const meaning = `of ${ELECTIONS} terms and one lock, after 6 s of silent connections`;
   return [{ name: 'lost', value: await client.call<number>('lost'), atMost: 0, meaning }];
 }
 
@@ -82,12 +82,12 @@ async function failingCalls({ balancer, startClient }: Setup, rate: number): Pro
     name,
     value: (1_000 * (balancer.rejected[name] - before[name])) / (performance.now() - before.at),
     atMost: 5,
-    meaning: `per second, while ${String(rate)} calls a second time out on 503s`,
+    meaning: `per second, while ${rate} calls a second time out on 503s`,
   }));
   const { bytes, contexts } = await client.call<Retained>('retained');
   balancer.recover();
   const { ms, result } = await timed(client.call('untilSuccess'), 30_000);
-  const failed = `${String((2 * HALF_OUTAGE_MS * rate) / 1_000)} failed calls`;
+  const failed = `${(2 * HALF_OUTAGE_MS * rate) / 1_000} failed calls`;
   return [
     ...rates,
     { name: 'heapMiB', value: bytes / 2 ** 20, meaning: `growth of the heap after ${failed}` },

@@ -57,7 +57,7 @@ export async function fleetOutage(): Promise<Figure[]> {
   await sleep(3_000);
   const rates = await ratesSince(startedAt);
   return [
-    { name: 'fleetLost', value: lost, atMost: 0, meaning: `of ${String(CLIENTS)} locks` },
+    { name: 'fleetLost', value: lost, atMost: 0, meaning: `of ${CLIENTS} locks` },
     { name: 'fleetSteadyRate', value: steady, meaning: 'requests per second before the outage' },
     {
       name: 'fleetPeakRate',

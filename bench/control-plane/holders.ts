@@ -44,7 +44,7 @@ export class Holders implements AsyncDisposable {
     const starts = KINDS.flatMap((kind) =>
       indexes.map(async (index) => {
         await sleep((index * RENEWAL_INTERVAL_MS) / count);
-        const name = `${kind.toLowerCase()}-${String(index)}`;
+        const name = `${kind.toLowerCase()}-${index}`;
         this.#all.push({ kind, holder: await START[kind]({ ...target, name }) });
       }),
     );

@@ -18,7 +18,7 @@ export class LoadBalancer implements Disposable {
   readonly #backendPort: number;
 
   private constructor(proxy: FaultProxy, errorServer: Server, backendPort: number) {
-    this.url = `https://127.0.0.1:${String(proxy.port)}`;
+    this.url = `https://127.0.0.1:${proxy.port}`;
     this.#proxy = proxy;
     this.#errorServer = errorServer;
     this.#backendPort = backendPort;

@@ -42,7 +42,7 @@ async function outage(
   cleanup.defer(() => proxy.close());
   const namespace = await cluster.createNamespace();
   const kubeconfigPath = join(cluster.directory, `${namespace}.kubeconfig`);
-  const url = `https://127.0.0.1:${String(proxy.port)}`;
+  const url = `https://127.0.0.1:${proxy.port}`;
   await writeFile(kubeconfigPath, renderKubeconfig(url, cluster.ca, { token: cluster.adminToken }));
   const holders = cleanup.use(new Holders());
   await holders.start({ kubeconfigPath, namespace }, HOLDERS);
@@ -54,9 +54,9 @@ async function outage(
   proxy.heal();
   await sleep(RECOVERY_MS);
   return KINDS.map((kind) => ({
-    name: `${kind}.${name}${String(ms / 1_000)}s`,
+    name: `${kind}.${name}${ms / 1_000}s`,
     value: holders.of(kind).filter((one) => one.isWorking() && one.starts() === 1).length,
     atLeast: ms <= (LIMITS_MS[kind] ?? 0) ? HOLDERS : undefined,
-    meaning: `of ${String(HOLDERS)} holders kept their lock`,
+    meaning: `of ${HOLDERS} holders kept their lock`,
   }));
 }

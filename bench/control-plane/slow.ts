@@ -52,7 +52,7 @@ export async function slowWrites(): Promise<Figure[]> {
       name: `${kind}.${column.name}`,
       value: (100 * sum(samples.map((working) => working[index] ?? 0))) / (SAMPLES * HOLDERS),
       atLeast: kind === 'election' || kind === 'lock' ? column.atLeast : undefined,
-      meaning: `% of the time; ${String(sum(holders.of(kind).map((one) => one.starts())))} starts of ${String(HOLDERS)} holders`,
+      meaning: `% of the time; ${sum(holders.of(kind).map((one) => one.starts()))} starts of ${HOLDERS} holders`,
     }));
   };
   return (await Promise.all(COLUMNS.map(measure))).flat();

@@ -32,7 +32,7 @@ export async function measureConnected(
   const fleets = new Map<string, Worker[]>();
   const fleetOf = async ({ size, release }: Run): Promise<Worker[]> => {
     const library = await libraryOf(release);
-    const key = `${library}:${String(size)}`;
+    const key = `${library}:${size}`;
     const existing = fleets.get(key);
     if (existing) return existing;
     const options = { library, namespace: await newNamespace(), ttl: IDLE_MS, restAfter: IDLE_MS };

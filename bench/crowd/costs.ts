@@ -44,23 +44,23 @@ export async function measure(): Promise<Figure[]> {
     };
     figures.push(
       ...Object.entries(costs).map(([name, value]) => ({
-        name: `${name}:${String(entries)}`,
+        name: `${name}:${entries}`,
         value,
-        meaning: `CPU time of the API server and etcd for a record of size ${String(entries)}, in ms`,
+        meaning: `CPU time of the API server and etcd for a record of size ${entries}, in ms`,
       })),
     );
   }
   for (const size of BURSTS) {
     figures.push({
-      name: `tries:${String(size)}`,
+      name: `tries:${size}`,
       value: (await meter.burst(size, 32)).tries,
-      meaning: `tries in etcd for ${String(size)} patches of one record at once`,
+      meaning: `tries in etcd for ${size} patches of one record at once`,
     });
   }
   return [
     ...figures,
     {
-      name: `tries:${String(BURST)}/cancelled`,
+      name: `tries:${BURST}/cancelled`,
       value: (await meter.burst(BURST, 32, { cancels: true })).tries,
       meaning: 'tries if all clients disconnect at the first response',
     },
@@ -176,7 +176,7 @@ class CostMeter {
     const options = Array.isArray(body) ? { contentType: 'application/json-patch+json' } : {};
     const { status } = await this.#client.request(method, path, body, options);
     if (status !== expected) {
-      throw new Error(`${method} ${path} returned ${String(status)}, not ${String(expected)}`);
+      throw new Error(`${method} ${path} returned ${status}, not ${expected}`);
     }
   }
 

@@ -70,7 +70,7 @@ export async function measure(): Promise<Figure[]> {
     }
     if (scenario !== SCENARIOS.lock || release !== undefined) continue;
     const baseline = await runBaseline(cluster, size);
-    figures.push(...figuresOf(`baseline:${String(size)}`, baseline), {
+    figures.push(...figuresOf(`baseline:${size}`, baseline), {
       name: `${name}/ratio`,
       value: crowd.seconds / baseline.seconds,
       meaning: "time over the baseline's",

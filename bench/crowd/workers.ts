@@ -23,7 +23,7 @@ export async function startClients(
   options: Omit<Clients, 'pods'>,
 ): Promise<Worker> {
   const worker = startWorker(stack, 'library-worker.ts');
-  const pods = await createPods(cluster, options.namespace, `pod-${String(worker.pid)}`, count);
+  const pods = await createPods(cluster, options.namespace, `pod-${worker.pid}`, count);
   await worker.call('connect', { ...options, pods } satisfies Clients);
   return worker;
 }
@@ -47,7 +47,7 @@ async function createPods(
   );
   const pods = [];
   for (let index = 0; index < count; index += 1) {
-    const name = `${prefix}-${String(index)}`;
+    const name = `${prefix}-${index}`;
     const { kubeconfig } = await podOf(cluster, namespace, name, SERVICE_ACCOUNT);
     pods.push({ name, kubeconfig });
   }

@@ -25,12 +25,12 @@ export async function measure(): Promise<Figure[]> {
       name: 'firstStartMs',
       value: median(first),
       atMost: 80,
-      meaning: `time from the first ApiServer.start of a process to its first response; median of ${String(processes)} processes`,
+      meaning: `time from the first ApiServer.start of a process to its first response; median of ${processes} processes`,
     },
     {
       name: 'laterStartMs',
       value: median(later),
-      meaning: `the same for the next ${String(starts - 1)} starts`,
+      meaning: `the same for the next ${starts - 1} starts`,
     },
     {
       name: 'importMs',

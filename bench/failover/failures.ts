@@ -142,10 +142,7 @@ async function signal({ lock, holder }: Held, failure: SignalFailure): Promise<n
 }
 
 function childOf(pid: number): number {
-  return Number.parseInt(
-    readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8'),
-    10,
-  );
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
 }
 
 async function failover(

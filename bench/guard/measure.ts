@@ -54,14 +54,14 @@ export async function measure(): Promise<Figure[]> {
       for (const what of ['renewal', 'join', 'handover'] as const) {
         const [inside = 0, outside = 0] = places.map((place) => median(place.times[what]));
         figures.push({
-          name: `${what}-${String(crowd)}`,
+          name: `${what}-${crowd}`,
           value: inside - outside,
           atMost: 4.5,
-          meaning: `ms more in a guarded namespace with ${String(crowd)} sessions: ${inside.toFixed(2)} over ${outside.toFixed(2)}`,
+          meaning: `ms more in a guarded namespace with ${crowd} sessions: ${inside.toFixed(2)} over ${outside.toFixed(2)}`,
         });
       }
       figures.push({
-        name: `settling-${String(crowd)}`,
+        name: `settling-${crowd}`,
         value: median(await settlings(places[0])),
         meaning: 'ms for a waiter to remove a dead holder in that namespace',
       });
@@ -84,7 +84,7 @@ async function addSessions(guarded: Guarded, from: number, to: number): Promise<
   const path = `/apis/coordination.k8s.io/v1/namespaces/${guarded.namespace}/leases`;
   const create = async (): Promise<void> => {
     for (const number of numbers) {
-      const name = `crowd-${String(number)}`;
+      const name = `crowd-${number}`;
       await guarded.cluster.expect('POST', path, session(name, 'user:crowd'));
     }
   };
@@ -178,7 +178,7 @@ class LockNamespace {
 
   async #join({ pod, ...contender }: Contender): Promise<Lease> {
     this.#attempts += 1;
-    const key = `${QUEUE_PREFIX}${pod.name}-${String(this.#attempts)}`;
+    const key = `${QUEUE_PREFIX}${pod.name}-${this.#attempts}`;
     const { uid, resourceVersion } = this.#lock.metadata;
     const entry = entryOf({ pod, ...contender }, resourceVersion);
     const joining = { metadata: { uid, annotations: { [key]: entry } } };

@@ -44,7 +44,7 @@ export async function measure(): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const [way, callers] of Object.entries(ways)) {
     for (const count of JOB_COUNTS) {
-      const name = `${way}.${String(count)}`;
+      const name = `${way}.${count}`;
       const [now, before] = await costs(testbed, callers, name, count);
       if (now && before) figures.push(...figuresOf(name, now, before, release.version));
     }
@@ -60,7 +60,7 @@ async function costs(
   count: number,
 ): Promise<Cost[]> {
   const rows = callers.map((caller, index) => {
-    const nameOf = (call: number): string => `${prefix}-${String(index)}-${String(call % count)}`;
+    const nameOf = (call: number): string => `${prefix}-${index}-${call % count}`;
     const names = Array.from({ length: CALLS_PER_ROUND }, (_, call) => nameOf(call));
     return { caller, names, cost: { requests: 0 } };
   });
@@ -108,7 +108,7 @@ async function inNode(testbed: Testbed, directory: string): Promise<Caller> {
   const worker = await testbed.worker('jobs/idle-worker.ts', { LEASEHOLD_BENCH_BUILD: directory });
   const expectRuns = async (names: readonly string[], expected: number): Promise<void> => {
     const runs = await worker.call<number>('call', names);
-    if (runs !== expected) throw new Error(`${String(runs)} runs instead of ${String(expected)}`);
+    if (runs !== expected) throw new Error(`${runs} runs instead of ${expected}`);
   };
   return {
     pid: worker.pid,

@@ -1,7 +1,7 @@
 /** Builds the Pod of a Deployment. With its status, defaults and `managedFields`, it has about 6 KB of JSON. */
 export function applicationPod(name: string): object {
   const env = Array.from({ length: 12 }, (_, index) => ({
-    name: `VARIABLE_${String(index)}`,
+    name: `VARIABLE_${index}`,
     value: 'x'.repeat(40),
   }));
   const main = {

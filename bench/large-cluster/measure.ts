@@ -155,7 +155,7 @@ async function cpuTime({ pid }: Replica, during: () => Promise<void>): Promise<n
 
 function figuresOf(pods: number, result: Result, emptyHandoverMs: number): Figure[] {
   const figure = (name: keyof Result, meaning: string, atMost?: number): Figure => ({
-    name: `${name}-${String(pods)}`,
+    name: `${name}-${pods}`,
     value: result[name],
     atMost,
     meaning,

@@ -61,7 +61,7 @@ export class Population {
 
   async growTo(pods: number): Promise<void> {
     for (; this.#size < pods; this.#size += podsPerNamespace) {
-      const namespace = await this.#cluster.createNamespace(`team-${String(this.#size)}`);
+      const namespace = await this.#cluster.createNamespace(`team-${this.#size}`);
       const numbers = Array.from({ length: podsPerNamespace }, (_, index) => this.#size + index);
       await this.#cluster.etcd.put(numbers.flatMap((number) => this.#objects(namespace, number)));
     }
@@ -69,9 +69,9 @@ export class Population {
 
   #objects(namespace: string, number: number): [key: string, value: string][] {
     const template = number % podsPerNamespace === 1 ? this.#restarted : this.#healthy;
-    const name = `billing-7d9f8c6b5-${String(number)}`;
+    const name = `billing-7d9f8c6b5-${number}`;
     const lock = number % podsPerLock === 0 && {
-      labels: { ...template.metadata.labels, [LOCK_LABEL]: `lock-${String(number)}` },
+      labels: { ...template.metadata.labels, [LOCK_LABEL]: `lock-${number}` },
       annotations: { [FENCE_ANNOTATION]: '65536' },
     };
     const pod = {
@@ -84,7 +84,7 @@ export class Population {
         uid: randomUUID(),
         resourceVersion: undefined,
       },
-      spec: { ...template.spec, nodeName: `node-${String(Math.floor(number / podsPerNode))}` },
+      spec: { ...template.spec, nodeName: `node-${Math.floor(number / podsPerNode)}` },
     };
     const elections = number % podsPerElection === 0 ? [electionOf(pod.metadata, number)] : [];
     return [
@@ -119,7 +119,7 @@ function leasesOf(stored: object): Lease[] {
 function electionOf(pod: Record<'namespace' | 'name' | 'uid', string>, number: number): Lease {
   const anHourAgo = microTime(Date.now() - 3_600_000);
   const led = {
-    metadata: { namespace: pod.namespace, name: `election-${String(number)}`, uid: randomUUID() },
+    metadata: { namespace: pod.namespace, name: `election-${number}`, uid: randomUUID() },
     spec: createdSpec(`${pod.name}_0a1b2c3d`, termSeconds, anHourAgo),
   };
   if (number % podsPerNamespace === 0) return released(led, anHourAgo, 'unhealthy');

@@ -41,7 +41,7 @@ export async function contended(testbed: Testbed): Promise<Figure[]> {
       name: `turns32/${peer}`,
       value: rate('leasehold') / rate(peer),
       atLeast: peer === 'postgres' ? 0.74 : 1,
-      meaning: `turns per second of ${String(processes)} processes: ${formatRate('leasehold')} over ${formatRate(peer)}`,
+      meaning: `turns per second of ${processes} processes: ${formatRate('leasehold')} over ${formatRate(peer)}`,
     })),
     {
       name: 'jain32',

@@ -11,7 +11,7 @@ const { connect } = (await import(join(directory, 'dist/index.js'))) as typeof L
 const leasehold = await connect();
 const orders = leasehold.server(server);
 /** All callers share this Lease, so that it passes from one to the next without a request. */
-const shared = `shared-${String(process.pid)}`;
+const shared = `shared-${process.pid}`;
 const local = callsOf(() => leasehold.lock(shared));
 
 const CALLS = {

@@ -11,7 +11,7 @@ const waits: Promise<unknown>[] = [];
 const each = <T>(locks: number, make: (client: Leasehold, name: string) => T): T[] =>
   clients.flatMap((client, index) =>
     Array.from({ length: locks }, (_, lock) =>
-      make(client, `order-${String(process.pid)}-${String(index)}-${String(lock)}`),
+      make(client, `order-${process.pid}-${index}-${lock}`),
     ),
   );
 

@@ -53,7 +53,7 @@ export async function crowd(testbed: Testbed): Promise<Figure[]> {
   const waiting = await own();
   const held = growthPerLock(before, holding);
   const waited = growthPerLock(holding, waiting);
-  const what = `bytes, with ${String(locks)} locks`;
+  const what = `bytes, with ${locks} locks`;
   return [
     {
       name: 'heldServerBytes',

@@ -16,7 +16,7 @@ export async function death(testbed: Testbed): Promise<Figure[]> {
   const environment = { ...(await testbed.podEnvironment()), ...servers.environment };
   const [ours, theirs]: [number[], number[]] = [[], []];
   for (let count = 0; count < deaths; count += 1) {
-    const name = `death-${String(count)}`;
+    const name = `death-${count}`;
     theirs.push(await peerDeath(postgres, 'postgres-worker.ts', name));
     const holder = await holdSupervised(environment, name);
     await waiter.call('wait', name);

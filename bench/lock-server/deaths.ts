@@ -14,7 +14,7 @@ const deaths = 20;
 const replicas = 3;
 /** Redis Sentinel, a peer, also detects a failure after 5 s. */
 const shortTtlSeconds = 5;
-const shortTtlFlags = ['--ttl', `${String(shortTtlSeconds)}s`];
+const shortTtlFlags = ['--ttl', `${shortTtlSeconds}s`];
 /** The pause before each kill. The pause is random, to avoid synchronizing with the heartbeat interval. */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
@@ -37,7 +37,7 @@ export async function vanished(
   testbed: Testbed,
   ttlSeconds = DEFAULT_TTL_SECONDS,
 ): Promise<Figure[]> {
-  const ttl = `${String(ttlSeconds)}s`;
+  const ttl = `${ttlSeconds}s`;
   const name = `vanished${ttl}`;
   await using servers = await Servers.start(testbed, name, replicas, ['--ttl', ttl]);
   const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
@@ -154,7 +154,7 @@ async function measureFailovers(
       name: `${name}Lost`,
       value: sum(reports.map(({ lost }) => lost)),
       atMost: limits.lost,
-      meaning: `held locks lost, of 16 at each death; ${String(sum(reports.map(({ failed }) => failed)))} calls failed`,
+      meaning: `held locks lost, of 16 at each death; ${sum(reports.map(({ failed }) => failed))} calls failed`,
     },
   ];
 }

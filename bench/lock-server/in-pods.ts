@@ -109,5 +109,5 @@ async function untilBalanced(world: World): Promise<string[]> {
     if (pods.length === replicas) return pods;
     await sleep(pollMilliseconds);
   }
-  throw new Error(`the servers have not divided the locks among ${String(replicas)} Pods`);
+  throw new Error(`the servers have not divided the locks among ${replicas} Pods`);
 }

@@ -10,7 +10,7 @@ export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
   const times: number[] = [];
   for (let order = 0; order < pairs; order += 1) {
     const start = monotonic();
-    await pair(`order-${String(order)}`);
+    await pair(`order-${order}`);
     times.push(monotonic() - start);
   }
   return times;
@@ -26,7 +26,7 @@ export async function crowd(pair: Pair, milliseconds: number): Promise<number> {
   let pairs = 0;
   const call = async (caller: number): Promise<void> => {
     for (let order = 0; monotonic() < until; order += 1) {
-      await pair(`order-${String(caller)}-${String(order)}`);
+      await pair(`order-${caller}-${order}`);
       pairs += 1;
     }
   };

@@ -22,7 +22,7 @@ serve({
   async hold(locks: number) {
     const taking = clients.flatMap((client, index) =>
       Array.from({ length: locks }, async (_, lock) => {
-        const name = `order-${String(process.pid)}-${String(index)}-${String(lock)}`;
+        const name = `order-${process.pid}-${index}-${lock}`;
         const value = randomUUID();
         await client.set(name, value, 'PX', ttlMilliseconds, 'NX');
         held.set(name, value);

@@ -28,7 +28,7 @@ export interface SteadyReport {
 function names(prefix: string): string[] {
   const found = new Map<number, string>();
   for (let number = 0; found.size < PARTITIONS; number += 1) {
-    const name = `${prefix}-${String(number)}`;
+    const name = `${prefix}-${number}`;
     found.set(partitionOf(name), name);
   }
   return [...found.values()];

@@ -47,7 +47,7 @@ export async function measure(): Promise<Figure[]> {
     const get = async (path: string): Promise<Response> => fetch(`http://127.0.0.1:${port}${path}`);
     await until(async () => (await get('/readyz')).ok);
     const synced = monotonic() - start;
-    const swept = `leasehold_sessions{state="live"} ${String(SESSIONS)}`;
+    const swept = `leasehold_sessions{state="live"} ${SESSIONS}`;
     await until(async () => (await (await get('/metrics')).text()).includes(swept));
     const started = { at: monotonic() - start, cpu: processorTimeOf(pid) };
 
@@ -71,13 +71,13 @@ export async function measure(): Promise<Figure[]> {
     const mass = await reclaimed(server, many);
     const sessionsOfPod = SESSIONS / PODS;
     const locksOfPod = LOCKS / PODS;
-    const ofPod = `${String(sessionsOfPod)} sessions and ${String(locksOfPod)} locks`;
+    const ofPod = `${sessionsOfPod} sessions and ${locksOfPod} locks`;
     return [
       {
         name: 'residentMiB',
         value: resident,
         atMost: 150,
-        meaning: `with ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods, NODE_OPTIONS=${nodeOptions}`,
+        meaning: `with ${SESSIONS} sessions, ${LOCKS} locks and ${PODS} Pods, NODE_OPTIONS=${nodeOptions}`,
       },
       {
         name: 'mostMiB',
@@ -118,7 +118,7 @@ export async function measure(): Promise<Figure[]> {
         value: mass / 1_000,
         // The limit is the default TTL: after 15 s, waiters would revoke the sessions even without an operator.
         atMost: 15,
-        meaning: `reclaim time for ${String(massPods)} Pods at once: ${String(massPods * sessionsOfPod)} sessions, 100 a second`,
+        meaning: `reclaim time for ${massPods} Pods at once: ${massPods * sessionsOfPod} sessions, 100 a second`,
       },
     ];
   } finally {

@@ -26,7 +26,7 @@ export async function measure(): Promise<Figure[]> {
   const holder = await testbed.worker('overhead/handoff-worker.ts');
   const waiter = await testbed.worker('overhead/handoff-worker.ts');
   const namesOf = (way: Variant): string[] =>
-    Array.from({ length: locks }, (_, index) => `${way}-${String(index)}`);
+    Array.from({ length: locks }, (_, index) => `${way}-${index}`);
   await holder.call('hold', namesOf('ours'));
   for (const way of ['bare', 'least'] as const) {
     const names = namesOf(way);
@@ -42,7 +42,7 @@ export async function measure(): Promise<Figure[]> {
   const times: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
   for (let index = 0; index < locks; index += 1) {
     for (const way of orders[index % orders.length] ?? []) {
-      const name = `${way}-${String(index)}`;
+      const name = `${way}-${index}`;
       const arrival = waiter.call<number>('granted', name);
       const start = await holder.call<number>(releases[way], name);
       times[way].push((await arrival) - start);

@@ -82,7 +82,7 @@ async function curve(
     await holders.call('startHolds');
     const rates = await worker.call<Rates>('rush', { perSecond, warmUpMs, measureMs });
     const rush = { ...rates, ...(await holders.call<Holds>('endHolds')) };
-    figures.push(...figuresOf(`${name}/${String(load)}x`, rush, capacity));
+    figures.push(...figuresOf(`${name}/${load}x`, rush, capacity));
   }
   for (const one of new Set([worker, holders])) await one.stop();
   return figures;

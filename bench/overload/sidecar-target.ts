@@ -34,7 +34,7 @@ async function call(pool: Pool, name: string, waitMs: number): Promise<boolean> 
   let status: number;
   for (let tries = 1; ; tries += 1) {
     const left = Math.max(0, Math.round(deadline - performance.now()));
-    const request = `POST /locks/${name}?id=${id}&wait=${String(left)}ms`;
+    const request = `POST /locks/${name}?id=${id}&wait=${left}ms`;
     ({ status } = await pool.send(request, left + responseTimeoutMs));
     if ((status !== 0 && status !== 503) || (tries > 1 && performance.now() >= deadline)) break;
     if (tries > 1) await sleep(retryDelayMs);

@@ -47,7 +47,7 @@ let pending = 0;
 let endHolds: (() => Promise<Holds>) | undefined;
 
 function newName(): string {
-  return `order-${String(process.pid)}-${String(names++)}`;
+  return `order-${process.pid}-${names++}`;
 }
 
 async function call(waitMs: number): Promise<void> {

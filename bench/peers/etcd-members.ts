@@ -51,7 +51,7 @@ export class EtcdMembers implements KillableGroup, AsyncDisposable {
 /** Reads a boolean metric from a member. */
 async function isTrue({ port }: PeerServer, metric: string): Promise<boolean> {
   try {
-    const response = await fetch(`http://127.0.0.1:${String(port)}/metrics`);
+    const response = await fetch(`http://127.0.0.1:${port}/metrics`);
     return (await response.text()).includes(`\netcd_server_${metric} 1\n`);
   } catch {
     // The member is not listening yet.

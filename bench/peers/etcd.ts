@@ -23,7 +23,7 @@ interface MemberConfig {
 }
 
 async function memberConfig(name: string): Promise<MemberConfig> {
-  const peerUrl = `http://127.0.0.1:${String(await freePort())}`;
+  const peerUrl = `http://127.0.0.1:${await freePort()}`;
   return { name, directory: await peerDirectory(), port: await freePort(), peerUrl };
 }
 
@@ -31,7 +31,7 @@ async function start(
   { name, directory, port, peerUrl }: MemberConfig,
   all: readonly MemberConfig[],
 ): Promise<PeerServer> {
-  const url = `http://127.0.0.1:${String(port)}`;
+  const url = `http://127.0.0.1:${port}`;
   return PeerServer.start(port, directory, await findEtcd(), [
     ...[`--name=${name}`, `--data-dir=${join(directory, 'data')}`, '--log-level=warn'],
     ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],

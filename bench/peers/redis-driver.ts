@@ -3,7 +3,7 @@ import { Mutex, Semaphore } from 'redis-semaphore';
 import { servePrimitives } from '../primitives/driver.ts';
 
 const redis = new Redis(Number(process.env.PEER_PORT), '127.0.0.1');
-const key = `bare-${String(process.pid)}`;
+const key = `bare-${process.pid}`;
 
 servePrimitives(
   {

@@ -95,10 +95,10 @@ async function startSentinel(master: number): Promise<PeerServer> {
   const [directory, port] = [await peerDirectory(), await freePort()];
   const file = join(directory, 'sentinel.conf');
   const lines = [
-    `port ${String(port)}`,
+    `port ${port}`,
     'bind 127.0.0.1',
     `dir ${directory}`,
-    `sentinel monitor ${NAME} 127.0.0.1 ${String(master)} 2`,
+    `sentinel monitor ${NAME} 127.0.0.1 ${master} 2`,
     `sentinel down-after-milliseconds ${NAME} 5000`,
     `sentinel failover-timeout ${NAME} 60000`,
     `sentinel parallel-syncs ${NAME} 1`,

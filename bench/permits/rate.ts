@@ -25,12 +25,12 @@ export async function measure(): Promise<Figure[]> {
       starts.filter((start) => start >= from && start < from + 1_000).length;
     figures.push(
       {
-        name: `${String(rate)}/use`,
+        name: `${rate}/use`,
         value: (100_000 * (starts.length - 1)) / spanMs / rate,
         meaning: 'calls, in % of the limit',
       },
       {
-        name: `${String(rate)}/peak`,
+        name: `${rate}/peak`,
         value: Math.max(...starts.map(inSecondFrom)),
         meaning: 'the most calls in any second',
       },

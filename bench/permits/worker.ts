@@ -49,7 +49,7 @@ function sidecar(url: string): Limiter {
   return {
     async run({ name, permits }, work) {
       const id = randomUUID();
-      await send('POST', `/locks/${name}?id=${id}&permits=${String(permits)}&wait=1m`);
+      await send('POST', `/locks/${name}?id=${id}&permits=${permits}&wait=1m`);
       await work();
       await send('DELETE', `/locks/${name}/${id}`);
     },

@@ -15,7 +15,7 @@ const timeoutMilliseconds = 180_000;
 const work = [
   'node',
   '-e',
-  `setTimeout(() => console.log('worked', performance.timeOrigin, Date.now()), ${String(workMilliseconds)})`,
+  `setTimeout(() => console.log('worked', performance.timeOrigin, Date.now()), ${workMilliseconds})`,
 ];
 
 interface Variant {

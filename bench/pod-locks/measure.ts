@@ -70,12 +70,7 @@ export async function measure(): Promise<Figure[]> {
   return [
     ratio('ratio', ours.flat(), bare, 'from the report of an end to the next ungating, over bare'),
     {
-      ...ratio(
-        'longQueueRatio',
-        withMany,
-        withFew,
-        `${String(many)} gated Pods over ${String(few)}`,
-      ),
+      ...ratio('longQueueRatio', withMany, withFew, `${many} gated Pods over ${few}`),
       atMost: 1.5,
     },
     writesWithFew,
@@ -126,11 +121,11 @@ function writesPerPod(waiting: number, requests: readonly AuditedRequest[]): Fig
   const ofLocks = requests.filter((request) => !isEvent(request) && !isRenewal(request));
   const writes = ofLocks.filter(({ verb }) => !['get', 'list', 'watch'].includes(verb));
   return {
-    name: `writes${String(waiting)}`,
+    name: `writes${waiting}`,
     value: writes.length / rounds,
     // Create and delete the session, queue, hand over, ungate, and two dry runs of the ungating.
     atMost: 7,
-    meaning: `writes per Pod while ${String(waiting)} wait, without Events; with reads: ${breakdown(ofLocks, rounds)}`,
+    meaning: `writes per Pod while ${waiting} wait, without Events; with reads: ${breakdown(ofLocks, rounds)}`,
   };
 }
 
@@ -142,22 +137,22 @@ async function whileIdle(lock: OperatedLock, waiting: number, audit: AuditLog): 
   const requests = all.filter((request) => !isRenewal(request));
   const others = requests.filter((request) => !isEvent(request) && !isListOfElections(request));
   const renewals = all.length - requests.length;
-  const when = `in ${String(idleSeconds)} s while ${String(waiting)} wait and nothing changes`;
+  const when = `in ${idleSeconds} s while ${waiting} wait and nothing changes`;
   return [
     {
-      name: `idleRequests${String(waiting)}`,
+      name: `idleRequests${waiting}`,
       value: others.length,
       atMost: 0,
-      meaning: `requests ${when}, besides watches, Events, the periodic list of elections and ${String(renewals)} renewals of the operator's leader Lease: ${breakdown(others, 1)}`,
+      meaning: `requests ${when}, besides watches, Events, the periodic list of elections and ${renewals} renewals of the operator's leader Lease: ${breakdown(others, 1)}`,
     },
     {
-      name: `idleEvents${String(waiting)}`,
+      name: `idleEvents${waiting}`,
       value: requests.filter(isEvent).length,
       meaning:
         'Events in that time. Each waiting Pod gets one at a limited rate, so a long queue needs minutes',
     },
     {
-      name: `idlePercent${String(waiting)}`,
+      name: `idlePercent${waiting}`,
       value: (100 * cpu) / (idleSeconds * 1_000),
       meaning: 'percent of one core in that time',
     },
@@ -174,7 +169,7 @@ async function memory(lock: OperatedLock): Promise<Figure> {
     name: 'peakMiB',
     value: Math.max(running, restarted),
     atMost: chartLimitMiB,
-    meaning: `peak resident memory with ${String(many)} gated Pods: ${running.toFixed(0)}, and ${restarted.toFixed(0)} after a restart; NODE_OPTIONS=${nodeOptions}`,
+    meaning: `peak resident memory with ${many} gated Pods: ${running.toFixed(0)}, and ${restarted.toFixed(0)} after a restart; NODE_OPTIONS=${nodeOptions}`,
   };
 }
 
@@ -190,7 +185,7 @@ function isRenewal({ verb, objectRef }: AuditedRequest): boolean {
 function breakdown(requests: readonly AuditedRequest[], divisor: number): string {
   const kinds = Map.groupBy(requests, (one) => `${one.verb} ${one.objectRef?.resource ?? ''}`);
   const counts = [...kinds].map(
-    ([kind, { length }]) => `${String(Number((length / divisor).toFixed(2)))} ${kind}`,
+    ([kind, { length }]) => `${Number((length / divisor).toFixed(2))} ${kind}`,
   );
   return counts.join(', ') || 'none';
 }

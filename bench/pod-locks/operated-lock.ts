@@ -80,7 +80,7 @@ export class OperatedLock implements AsyncDisposable {
       const { items } = await this.#cluster.expect<{ items: Lease[] }>('GET', path);
       const left = items.length - holders.length - queue.length;
       if (left === 0) return;
-      if (deadline.aborted) throw new Error(`${String(left)} sessions of Pods were not deleted`);
+      if (deadline.aborted) throw new Error(`${left} sessions of Pods were not deleted`);
       await sleep(500);
     }
   }

@@ -91,7 +91,7 @@ export class PodQueue implements Disposable {
     const timeout = AbortSignal.timeout(timeoutMilliseconds);
     const ungating = await unlessAborted(this.#next.promise, timeout);
     if (ungating) return ungating;
-    throw new Error(`no Pod in ${this.path} was ungated after ${String(this.#ended)} had ended`);
+    throw new Error(`no Pod in ${this.path} was ungated after ${this.#ended} had ended`);
   }
 
   async #report(pod: string, phase: string, containerID: string, state: object): Promise<void> {
@@ -120,9 +120,9 @@ export class PodQueue implements Disposable {
 
 /** Builds a Pod of realistic size: about 4 KB with its defaults and `managedFields`. */
 function jobPod(number: number, isGated: boolean): object {
-  const name = `backup-${String(number)}`;
+  const name = `backup-${number}`;
   const env = Array.from({ length: 12 }, (_, index) => ({
-    name: `VARIABLE_${String(index)}`,
+    name: `VARIABLE_${index}`,
     value: 'x'.repeat(40),
   }));
   return {

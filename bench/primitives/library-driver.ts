@@ -9,7 +9,7 @@ const election = leasehold.election('election');
 const latch = leasehold.latch('latch', { count: 1 });
 const barrier = leasehold.barrier('barrier', { parties: 3 });
 const counter = leasehold.counter('counter');
-const bareName = `bare-${String(process.pid)}`;
+const bareName = `bare-${process.pid}`;
 const body = JSON.stringify(lockLease(bareName));
 
 function lock(of: { acquire(): Promise<Held> }): Primitive {

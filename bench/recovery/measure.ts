@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
   const waiter = await testbed.worker('overhead/handoff-worker.ts');
   const environment = await testbed.podEnvironment();
   for (let death = 0; death < deaths; death += 1) {
-    const name = `death-${String(death)}`;
+    const name = `death-${death}`;
     advisory.push(await peerDeath(postgres, 'postgres-worker.ts', name));
     const holder = await holdSupervised(environment, name);
     await waiter.call('wait', [name]);
@@ -47,9 +47,9 @@ export async function measure(): Promise<Figure[]> {
     await waiter.call('release', name);
   }
   const of = (times: readonly number[]): string =>
-    `median of ${String(times.length)}, p99 ${quantile(times, 0.99).toFixed(1)}`;
+    `median of ${times.length}, p99 ${quantile(times, 0.99).toFixed(1)}`;
   const late = (times: readonly number[]): string =>
-    `median of ${String(times.length)}, ttl ${String(ttlMilliseconds)}`;
+    `median of ${times.length}, ttl ${ttlMilliseconds}`;
   return [
     { name: 'postgresMs', value: median(advisory), meaning: of(advisory) },
     { name: 'supervisedMs', value: median(supervised), meaning: of(supervised) },
@@ -78,7 +78,7 @@ export async function measure(): Promise<Figure[]> {
 }
 
 function slowly(die: (name: string) => Promise<number>): Promise<number[]> {
-  const names = Array.from({ length: slowDeaths }, (_, index) => `slow-${String(index)}`);
+  const names = Array.from({ length: slowDeaths }, (_, index) => `slow-${index}`);
   return Promise.all(names.map(die));
 }
 

@@ -68,7 +68,7 @@ async function javaThreads(program: string, url: string): Promise<Figure> {
     name: 'java/threads',
     value: Number(threads),
     atMost: 10,
-    meaning: `further platform threads for ${String(JAVA_CALLERS)} virtual threads with short holds`,
+    meaning: `further platform threads for ${JAVA_CALLERS} virtual threads with short holds`,
   };
 }
 

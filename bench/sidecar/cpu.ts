@@ -55,7 +55,7 @@ async function runRound(server: Sidecar): Promise<void> {
     while (left > 0) {
       left -= 1;
       const id = randomUUID();
-      await server.send('POST', `/locks/busy?id=${id}&wait=1m&permits=${String(PERMITS)}`);
+      await server.send('POST', `/locks/busy?id=${id}&wait=1m&permits=${PERMITS}`);
       await server.send('DELETE', `/locks/busy/${id}`);
     }
   };

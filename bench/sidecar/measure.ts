@@ -41,8 +41,8 @@ async function memory(testbed: Testbed): Promise<Figure[]> {
       meaning: 'resident memory of a plain Node.js HTTP server',
     },
     figure('startMiB', started, 'after its start'),
-    figure('heldMiB', holding, `with ${String(heldLocks)} held locks`),
-    figure('releasedMiB', released, `after ${String(releasedLocks)} more were taken and released`),
+    figure('heldMiB', holding, `with ${heldLocks} held locks`),
+    figure('releasedMiB', released, `after ${releasedLocks} more were taken and released`),
   ];
 }
 

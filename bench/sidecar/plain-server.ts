@@ -9,7 +9,7 @@ const server = createServer((request, response) => {
   response.writeHead(200, { ...headers, 'content-length': 3 }).end('ok\n');
 });
 server.listen(0, '127.0.0.1', () => {
-  console.error(`http://127.0.0.1:${String((server.address() as AddressInfo).port)}`);
+  console.error(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 });
 // Initialize TLS, as the real sidecar does to reach the API server, so that the memory usage is comparable.
 createSecureContext();

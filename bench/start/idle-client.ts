@@ -12,10 +12,7 @@ const first = await leasehold.lock('first').acquire();
 await first.release();
 process.stdout.write('idle\n');
 
-const names = Array.from(
-  { length: Number(process.env.HELD_LOCKS) },
-  (_, index) => `held-${String(index)}`,
-);
+const names = Array.from({ length: Number(process.env.HELD_LOCKS) }, (_, index) => `held-${index}`);
 /**
  * Acquires the locks one by one. Concurrent requests would create garbage that inflates the measured memory per lock.
  */

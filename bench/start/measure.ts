@@ -45,18 +45,18 @@ export async function measure(): Promise<Figure[]> {
       name: 'heldMiB',
       value: median(memories.map((one) => one.again - one.released)),
       atMost: 20,
-      meaning: `resident: ${String(heldLocks)} held locks over the client that has taken and released as many`,
+      meaning: `resident: ${heldLocks} held locks over the client that has taken and released as many`,
     },
     {
       name: 'firstHeldMiB',
       value: median(memories.map((one) => one.holding - one.idle)),
-      meaning: `resident: the first ${String(heldLocks)} locks over the idle client, including compiled code and heap growth`,
+      meaning: `resident: the first ${heldLocks} locks over the idle client, including compiled code and heap growth`,
     },
     {
       name: 'connections',
       value: Math.max(...memories.map((one) => one.connections)),
       atMost: 40,
-      meaning: `with ${String(heldLocks)} held locks`,
+      meaning: `with ${heldLocks} held locks`,
     },
     ratio(
       'import',

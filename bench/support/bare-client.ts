@@ -96,7 +96,7 @@ export const entry = {
 /** Builds the annotation of a waiter. Waiters get the lock in the order of their numbers. */
 export function queued(number: number): Record<string, string> {
   const seen = BigInt(81_240 + number);
-  return { [`${QUEUE_PREFIX}c01dbe77-${String(number)}`]: formatEntry({ ...entry, seen }) };
+  return { [`${QUEUE_PREFIX}c01dbe77-${number}`]: formatEntry({ ...entry, seen }) };
 }
 
 /** Returns the body of the PUT request that hands this lock over to the first waiter. */

@@ -26,5 +26,5 @@ function statOf(pid: number | undefined): string[] {
 
 /** Returns the bytes that a process has read from its sockets, pipes and files. */
 export function bytesReadBy(pid: number): number {
-  return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${String(pid)}/io`, 'utf8'))?.[1]);
+  return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
 }

@@ -39,8 +39,8 @@ export function tableOf(figures: readonly Figure[]): string {
 }
 
 function limitOf({ atMost, atLeast }: Figure): string {
-  if (atMost !== undefined) return `<= ${String(round(atMost))}`;
-  return atLeast === undefined ? '' : `>= ${String(round(atLeast))}`;
+  if (atMost !== undefined) return `<= ${round(atMost)}`;
+  return atLeast === undefined ? '' : `>= ${round(atLeast)}`;
 }
 
 function verdictOf({ value, atMost, atLeast }: Figure): string {

@@ -82,7 +82,7 @@ export class Testbed implements AsyncDisposable {
    */
   async podEnvironment(): Promise<Record<string, string>> {
     this.#pods += 1;
-    const name = `pod-${String(this.#pods)}`;
+    const name = `pod-${this.#pods}`;
     const directory = join(this.#directory, name);
     const { uid } = await this.cluster.createPod(this.namespace, name, serviceAccount);
     await mkdir(directory);

@@ -51,7 +51,7 @@ export async function startArgoCd(
         '--ignore-environment',
         ...variables.map((variable) => variable.join('=')),
         ...network.prefix,
-        ...[program, `--redis=${network.address}:${String(redis.port)}`, ...flags],
+        ...[program, `--redis=${network.address}:${redis.port}`, ...flags],
       ],
       logPath,
     });

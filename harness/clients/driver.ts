@@ -114,5 +114,5 @@ let names = 0;
 /** Returns a unique name for a lock or a handle, so that test scenarios do not collide. */
 export function unique(prefix: string): string {
   names += 1;
-  return `${prefix}-${String(names)}`;
+  return `${prefix}-${names}`;
 }

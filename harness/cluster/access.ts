@@ -162,7 +162,7 @@ export class ClusterAccess extends ApiClient {
 
   async #deleteCollection(collection: string): Promise<void> {
     // No kubelet runs here to confirm that a Pod has stopped, so Pods are only removed if the grace period is 0.
-    const path = `${collection}?gracePeriodSeconds=0&limit=${String(DELETE_PAGE_SIZE)}`;
+    const path = `${collection}?gracePeriodSeconds=0&limit=${DELETE_PAGE_SIZE}`;
     let token = '';
     do {
       const page = await this.#expectOneOf([200, 404], 'DELETE', `${path}&continue=${token}`);

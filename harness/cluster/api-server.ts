@@ -87,7 +87,7 @@ function apiServerArguments(options: ApiServerOptions): string[] {
   const file = (name: string): string => join(options.directory, name);
   return [
     `--etcd-servers=${options.etcdEndpoint}`,
-    `--secure-port=${String(options.port)}`,
+    `--secure-port=${options.port}`,
     `--tls-cert-file=${file('serving.crt')}`,
     `--tls-private-key-file=${file('serving.key')}`,
     `--client-ca-file=${file('authority.crt')}`,

@@ -58,7 +58,7 @@ export async function kubeconfigFile(
 ): Promise<string> {
   // The directory is removed with the cluster. The PID in the file name keeps test processes from sharing a file.
   const directory = dirname(cluster.kubeconfigPath);
-  const file = join(directory, `${name}.${String(process.pid)}.kubeconfig`);
+  const file = join(directory, `${name}.${process.pid}.kubeconfig`);
   await writeFile(file, cluster.kubeconfig(user), { mode: 0o600 });
   return file;
 }

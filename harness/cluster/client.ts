@@ -34,7 +34,7 @@ export class ApiRequestError extends Error {
   readonly status: number;
 
   constructor(description: string, status: number, body: unknown) {
-    super(`${description}: ${String(status)} ${JSON.stringify(body)}`);
+    super(`${description}: ${status} ${JSON.stringify(body)}`);
     this.status = status;
   }
 }
@@ -87,7 +87,7 @@ export class ApiClient {
     } catch (cause) {
       if (!timeout.aborted) throw cause;
       // Node's AbortError names neither the request nor its caller.
-      throw new Error(`${method} ${path} timed out after ${String(timeoutMilliseconds)} ms`, {
+      throw new Error(`${method} ${path} timed out after ${timeoutMilliseconds} ms`, {
         cause,
       });
     }

@@ -143,5 +143,5 @@ export function parseEvent(line: string): ElectorEvent {
 }
 
 function toGoDuration(milliseconds: number | undefined): string | undefined {
-  return milliseconds === undefined ? undefined : `${String(milliseconds)}ms`;
+  return milliseconds === undefined ? undefined : `${milliseconds}ms`;
 }

@@ -33,13 +33,13 @@ export async function createEtcdMembers(
   count: number,
 ): Promise<[Etcd, ...Etcd[]]> {
   const urls = new Set(count === 1 ? [UNUSED_URL] : []);
-  while (urls.size < count) urls.add(`http://127.0.0.1:${String(await freePort())}`);
+  while (urls.size < count) urls.add(`http://127.0.0.1:${await freePort()}`);
   const member = (index: number): Etcd => new Etcd(binary, directory, isDurable, [...urls], index);
   return [member(0), ...Array.from({ length: count - 1 }, (_, index) => member(index + 1))];
 }
 
 function memberName(index: number): string {
-  return index === 0 ? 'etcd' : `etcd-${String(index + 1)}`;
+  return index === 0 ? 'etcd' : `etcd-${index + 1}`;
 }
 
 /** A member of etcd that keeps its data in `directory`, and serves clients on a Unix socket only. */
@@ -131,9 +131,7 @@ export class Etcd {
     await this.start();
     const actual = await this.#revision();
     if (actual !== revision) {
-      throw new ClusterProcessError(
-        `etcd is at revision ${String(actual)}, not ${String(revision)}`,
-      );
+      throw new ClusterProcessError(`etcd is at revision ${actual}, not ${revision}`);
     }
   }
 

@@ -15,7 +15,7 @@ export interface HaProxy extends AsyncDisposable {
 
 /** Starts HAProxy as a TCP load balancer in front of all API servers of the cluster. */
 export async function startHaProxy({ directory, apiServers }: Cluster): Promise<HaProxy> {
-  const address = `127.0.0.1:${String(await freePort())}`;
+  const address = `127.0.0.1:${await freePort()}`;
   const socket = join(directory, 'haproxy.sock');
   const config = join(directory, 'haproxy.cfg');
   await writeFile(
@@ -60,6 +60,6 @@ listen kube-apiserver
   timeout client 35s
   timeout server 35s
   default-server check check-ssl verify none
-${ports.map((port) => `  server port-${String(port)} 127.0.0.1:${String(port)}`).join('\n')}
+${ports.map((port) => `  server port-${port} 127.0.0.1:${port}`).join('\n')}
 `;
 }

@@ -12,10 +12,10 @@ export const NAMESPACE = 'default';
 
 type Store = ApiServer['handler']['store'];
 
-const podName = (at: number): string => `pod-${String(at)}`;
+const podName = (at: number): string => `pod-${at}`;
 export const podUid = (at: number): string =>
   `00000000-0000-0000-0000-${String(at).padStart(12, '0')}`;
-const sessionUid = (at: number): string => `session-${String(at)}`;
+const sessionUid = (at: number): string => `session-${at}`;
 const hex = (at: number): string => at.toString(16).padStart(8, '0');
 
 const second = (wall: number): string => new Date(wall).toISOString().replace(/\.\d+Z$/, 'Z');
@@ -74,14 +74,14 @@ export function populate(store: Store): void {
   for (let at = 0; at < LOCKS; at += 1) {
     const session = at % SESSIONS;
     const name = `${podName(session % PODS)}-${hex(session)}`;
-    const key = `${HOLDER_PREFIX}${hex(session)}-${String(at)}`;
+    const key = `${HOLDER_PREFIX}${hex(session)}-${at}`;
     put('leases', {
       apiVersion: LEASE_API_VERSION,
       kind: 'Lease',
       metadata: {
-        name: `lock-${String(at)}`,
+        name: `lock-${at}`,
         namespace: NAMESPACE,
-        uid: `lock-${String(at)}`,
+        uid: `lock-${at}`,
         creationTimestamp,
         labels: { 'leasehold.dev/role': 'lock' },
         annotations: {
@@ -107,7 +107,7 @@ export function populate(store: Store): void {
 export function terminated(at: number): object {
   return {
     terminated: {
-      containerID: `containerd://${String(at)}`,
+      containerID: `containerd://${at}`,
       exitCode: 137,
       reason: 'OOMKilled',
       startedAt: '2020-01-01T00:00:00Z',
@@ -123,7 +123,7 @@ export function putPod(store: Store, at: number, state?: object): void {
 /** Builds a Pod of realistic size, about 4 KB. The operator does not cache most of these fields. */
 function podObject(at: number, state: object = { running: { startedAt: '2020-01-01T00:00:00Z' } }) {
   const environment = Array.from({ length: 40 }, (_, index) => {
-    return { name: `VARIABLE_${String(index)}`, value: 'x'.repeat(60) };
+    return { name: `VARIABLE_${index}`, value: 'x'.repeat(60) };
   });
   return {
     apiVersion: 'v1',
@@ -138,7 +138,7 @@ function podObject(at: number, state: object = { running: { startedAt: '2020-01-
     status: {
       phase: 'Running',
       containerStatuses: [
-        { name: 'main', containerID: `containerd://${String(at)}`, restartCount: 0, state },
+        { name: 'main', containerID: `containerd://${at}`, restartCount: 0, state },
       ],
     },
   };

@@ -138,6 +138,6 @@ function respond(socket: Duplex, { status, message }: { status: number; message:
   // The client resets the connection once it has read the rejection.
   socket.on('error', () => undefined);
   socket.end(
-    `HTTP/1.1 ${String(status)} No\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`,
+    `HTTP/1.1 ${status} No\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`,
   );
 }

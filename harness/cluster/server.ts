@@ -103,12 +103,12 @@ export class Cluster extends ClusterAccess {
   async addApiServer(): Promise<ApiServer> {
     const port = await freePort();
     const { hostname } = new URL(this.url);
-    const url = `https://${hostname}:${String(port)}`;
+    const url = `https://${hostname}:${port}`;
     const access = new ClusterAccess({ ...this.connection, url });
     const server = new ApiServer({
       ...this.#options,
       port,
-      name: `kube-apiserver-${String(this.apiServers.length + 1)}`,
+      name: `kube-apiserver-${this.apiServers.length + 1}`,
       isReady: async () => isReady(access),
     });
     this.apiServers.push(server);
@@ -156,7 +156,7 @@ async function writeState(
     createTokenKey(),
   ]);
   const connection: ClusterConnection = {
-    url: `https://${network?.address ?? '127.0.0.1'}:${String(port)}`,
+    url: `https://${network?.address ?? '127.0.0.1'}:${port}`,
     authority,
     adminToken: randomUUID(),
     adminCertificate,

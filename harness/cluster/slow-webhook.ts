@@ -45,7 +45,7 @@ export class SlowWebhook implements Disposable {
         {
           name: 'slow.leasehold.test',
           clientConfig: {
-            url: `https://127.0.0.1:${String(port)}`,
+            url: `https://127.0.0.1:${port}`,
             caBundle: Buffer.from(cluster.ca).toString('base64'),
           },
           rules: [

@@ -65,7 +65,7 @@ async function debian(): Promise<string> {
   process.stderr.write('making a small Debian once, about a minute\n');
   await mkdir(cacheRoot(), { recursive: true });
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-debian-'));
-  const unfinished = `${archive}.${String(process.pid)}`;
+  const unfinished = `${archive}.${process.pid}`;
   try {
     const root = join(directory, 'root');
     const options = ['--variant=minbase', '--include=ca-certificates'];

@@ -117,7 +117,7 @@ async function checkVersion(): Promise<void> {
   const { gitVersion } = JSON.parse(await getFromApiServer('/version')) as { gitVersion: string };
   if (Number(gitVersion.split('.')[1]) >= MIN_MINOR) return;
   throw new ClusterUnavailableError(
-    `the kind cluster "${CLUSTER_NAME}" runs Kubernetes ${gitVersion}, but 1.${String(MIN_MINOR)} or later is needed: upgrade kind, then delete the cluster with "${START_OVER}"`,
+    `the kind cluster "${CLUSTER_NAME}" runs Kubernetes ${gitVersion}, but 1.${MIN_MINOR} or later is needed: upgrade kind, then delete the cluster with "${START_OVER}"`,
   );
 }
 

@@ -29,7 +29,7 @@ export class Cgroups {
    * @throws ClusterUnavailableError if this process may not create cgroups
    */
   static async create(nodeName: string): Promise<Cgroups> {
-    const name = `${prefix}${String(process.pid)}-${nodeName}`;
+    const name = `${prefix}${process.pid}-${nodeName}`;
     const isV1 = !(await readdir(cgroupRoot)).includes('cgroup.controllers');
     const parents = isV1 ? await hierarchies() : [cgroupRoot];
     const cgroups = new Cgroups(name, isV1, parents);

@@ -12,13 +12,13 @@ export function hostProcess(containerId: string, pid: number): number {
   const name = containerId.replace(/^.*:\/\//, '');
   for (const host of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
     try {
-      const status = readFileSync(`/proc/${String(host)}/status`, 'utf8');
+      const status = readFileSync(`/proc/${host}/status`, 'utf8');
       const pids = /^NSpid:\t(.*)$/m.exec(status)?.[1]?.split('\t') ?? [];
       if (pids.length < 2 || Number(pids.at(-1)) !== pid) continue;
-      if (readFileSync(`/proc/${String(host)}/cgroup`, 'utf8').includes(name)) return host;
+      if (readFileSync(`/proc/${host}/cgroup`, 'utf8').includes(name)) return host;
     } catch {
       // The process has exited in the meantime.
     }
   }
-  throw new Error(`container ${containerId} has no process ${String(pid)} on this machine`);
+  throw new Error(`container ${containerId} has no process ${pid} on this machine`);
 }

@@ -96,7 +96,7 @@ export class Machine {
    * namespaces.
    */
   get networkPrefix(): readonly string[] {
-    return ['nsenter', `--net=/proc/${String(this.#init)}/ns/net`, '--'];
+    return ['nsenter', `--net=/proc/${this.#init}/ns/net`, '--'];
   }
 
   /** Starts a program in the node's network namespace, but in the host's other namespaces. */
@@ -165,10 +165,10 @@ const startTimeoutMilliseconds = 10_000;
  * `SupervisedProcess`.
  */
 async function childWithin(pid: number): Promise<number> {
-  const children = await readFile(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8');
+  const children = await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8');
   const ownNamespace = await readlink('/proc/self/ns/pid');
   for (const child of children.trim().split(' ')) {
     if ((await readlink(`/proc/${child}/ns/pid`)) !== ownNamespace) return Number(child);
   }
-  throw new ClusterProcessError(`process ${String(pid)} has no child in the machine: ${children}`);
+  throw new ClusterProcessError(`process ${pid} has no child in the machine: ${children}`);
 }

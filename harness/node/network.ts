@@ -38,7 +38,7 @@ export async function refuseConnections(
   await runIn(prefix, [
     'nft add table inet refusal',
     'nft add chain inet refusal arriving { type filter hook input priority 0 ; }',
-    `nft add rule inet refusal arriving iifname != eth0 ip daddr ${address} tcp dport ${String(port)} reject with tcp reset`,
+    `nft add rule inet refusal arriving iifname != eth0 ip daddr ${address} tcp dport ${port} reject with tcp reset`,
   ]);
   return { [Symbol.asyncDispose]: () => runIn(prefix, ['nft delete table inet refusal']) };
 }
@@ -55,10 +55,10 @@ export class Uplink {
    * @param index - the number of the node in its cluster
    */
   constructor(router: readonly string[], index: number) {
-    this.podCidr = `10.244.${String(index)}.0/24`;
+    this.podCidr = `10.244.${index}.0/24`;
     this.#router = router;
-    this.#device = `node${String(index)}`;
-    this.#subnet = `198.19.${String(index)}`;
+    this.#device = `node${index}`;
+    this.#subnet = `198.19.${index}`;
   }
 
   /** Connects the network namespace of a process, and returns the node's IP address. */
@@ -89,7 +89,7 @@ async function connect(
   address: string,
 ): Promise<void> {
   await runIn(outer, [
-    `ip link add ${device} type veth peer name eth0 netns ${String(pid)}`,
+    `ip link add ${device} type veth peer name eth0 netns ${pid}`,
     `ip address add ${outerAddress}/30 dev ${device}`,
     `ip link set ${device} up`,
   ]);
@@ -119,9 +119,9 @@ async function runIn(prefix: readonly string[], commands: readonly string[]): Pr
 function freeAddresses(): readonly [string, string] {
   const used = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
   for (;;) {
-    const network = `198.18.${String(randomInt(256))}.`;
+    const network = `198.18.${randomInt(256)}.`;
     if (used.some(({ address }) => address.startsWith(network))) continue;
     const first = 4 * randomInt(64);
-    return [`${network}${String(first + 1)}`, `${network}${String(first + 2)}`];
+    return [`${network}${first + 1}`, `${network}${first + 2}`];
   }
 }

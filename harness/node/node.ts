@@ -110,7 +110,7 @@ async function startNode(
   cleanup: AsyncDisposableStack,
 ): Promise<LocalNode> {
   const { cluster, host, binaries } = deps;
-  const name = `node-${String(index)}`;
+  const name = `node-${index}`;
   const directory = join(deps.directory, name);
   const cgroups = await Cgroups.create(name);
   cleanup.defer(() => cgroups.remove());

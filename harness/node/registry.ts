@@ -22,7 +22,7 @@ export async function startRegistry(
   if (program === undefined) throw missingPackages(['docker-registry']);
   const directory = join(parent, 'registry');
   await mkdir(directory);
-  const address = `${network.address}:${String(port)}`;
+  const address = `${network.address}:${port}`;
   const { certificate, key } = await createServingCertificate(authority, [network.address]);
   const tls = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
   await writeFile(tls.certificate, certificate);

@@ -201,7 +201,7 @@ export class World {
 
   /** Kills one process in a Pod's container, and returns the time of the kill. */
   async killProcess(pod: string, pid: number): Promise<number> {
-    return this.#runInPod(pod, `console.log(Date.now()); process.kill(${String(pid)}, 'SIGKILL');`);
+    return this.#runInPod(pod, `console.log(Date.now()); process.kill(${pid}, 'SIGKILL');`);
   }
 
   /**

@@ -14,7 +14,7 @@ interface ProcessRow {
 export function stateOf(pid: number): string {
   if (!HAS_PROC) return listWithPs().find((row) => row.pid === pid)?.state ?? '';
   try {
-    const stat = readFileSync(`/proc/${String(pid)}/stat`, 'latin1');
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
     return stat.charAt(stat.lastIndexOf(')') + 2);
   } catch {
     return '';
@@ -24,7 +24,7 @@ export function stateOf(pid: number): string {
 /** Whether the process has threads besides its main thread. Without `/proc`, the result is false. */
 export function hasOtherThreads(pid: number): boolean {
   try {
-    return readdirSync(`/proc/${String(pid)}/task`).length > 1;
+    return readdirSync(`/proc/${pid}/task`).length > 1;
   } catch {
     return false;
   }
@@ -33,7 +33,7 @@ export function hasOtherThreads(pid: number): boolean {
 /** Returns the child processes of `pid`, including zombies. */
 export function childIdsOf(pid: number): number[] {
   if (!HAS_PROC) return listWithPs().flatMap((row) => (row.parent === pid ? row.pid : []));
-  return readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'latin1')
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1')
     .split(' ')
     .filter((id) => id.trim() !== '')
     .map(Number);

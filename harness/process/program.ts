@@ -168,7 +168,7 @@ export function isAlive(pid: number): boolean {
 
 /** Returns a shell command that prints `alive` if the process is running. It needs Linux. */
 export function printIfAliveCommand(pid: number): string {
-  return `grep -Eqs '^(State:.[^ZX]|Threads:.([2-9]|[0-9]{2}))' /proc/${String(pid)}/status && echo alive`;
+  return `grep -Eqs '^(State:.[^ZX]|Threads:.([2-9]|[0-9]{2}))' /proc/${pid}/status && echo alive`;
 }
 
 /** Returns the running child processes of `pid`. */
@@ -182,7 +182,7 @@ export function childrenOf(pid: number): number[] {
  */
 export function childOf(pid: number): number {
   const [child] = childrenOf(pid);
-  if (child === undefined) throw new Error(`process ${String(pid)} has no child`);
+  if (child === undefined) throw new Error(`process ${pid} has no child`);
   return child;
 }
 

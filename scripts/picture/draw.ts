@@ -27,9 +27,9 @@ export function draw(run: Run): string {
   });
   const height = TOP + ROW * (rows.length - 1) + BAR / 2 + BOTTOM;
   const covered = ROW * (rows.length - 1) + BAR + 4;
-  const size = `width="${String(WIDTH)}" height="${String(height)}"`;
+  const size = `width="${WIDTH}" height="${height}"`;
   const cover = rectangle('cover', LEFT, TOP - BAR / 2 - 2, RIGHT - LEFT + 2, covered);
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${String(WIDTH)} ${String(height)}" ${size} role="img">
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" ${size} role="img">
 <title>${escaped(captions.map(({ text }) => text).join(' '))}</title>
 <style>
 ${STYLE}
@@ -63,23 +63,21 @@ function rowOf(run: Run, worker: string, y: number, timeline: Timeline): Row {
     return rectangle(kind, x, y - BAR / 2, timeline.x(to) - x, BAR);
   };
   const text = (kind: string, x: number, words: string): string =>
-    `<text class="${kind}" x="${String(x)}" y="${String(y + 8)}">${escaped(words)}</text>`;
+    `<text class="${kind}" x="${x}" y="${y + 8}">${escaped(words)}</text>`;
   const cross = (at: number, word: string): string => {
     const x = Math.round(timeline.x(at));
-    const lines = `<path class="cross" d="M${String(x - 7)} ${String(y - 11)}l22 22m0-22l-22 22"/>`;
+    const lines = `<path class="cross" d="M${x - 7} ${y - 11}l22 22m0-22l-22 22"/>`;
     return `<g class="${timeline.show(at)}">${lines}${text('bad', x + 28, word)}</g>`;
   };
   return {
     bars: [
-      `<path class="line" d="M${String(LEFT + 6)} ${String(y)}H${String(timeline.x(end))}"/>`,
+      `<path class="line" d="M${LEFT + 6} ${y}H${timeline.x(end)}"/>`,
       ...holds.map((hold) => bar('lock', hold)),
       ...freezes.map((freeze) => bar('frost', freeze)),
-      ...holds.map(({ from, turn }) =>
-        text('on-lock', timeline.x(from) + 14, `token ${String(turn)}`),
-      ),
+      ...holds.map(({ from, turn }) => text('on-lock', timeline.x(from) + 14, `token ${turn}`)),
     ],
     marks: [
-      `<circle class="name" cx="46" cy="${String(y)}" r="19"/>`,
+      `<circle class="name" cx="46" cy="${y}" r="19"/>`,
       text('middle', 46, worker),
       ...freezes.map(({ from, to }) =>
         text(`middle ${timeline.show(from)}`, timeline.x((from + to) / 2), 'frozen'),
@@ -92,7 +90,7 @@ function rowOf(run: Run, worker: string, y: number, timeline: Timeline): Row {
 
 function rectangle(kind: string, x: number, y: number, width: number, height: number): string {
   const [left, top] = [String(x), String(y)];
-  return `<rect class="${kind}" x="${left}" y="${top}" width="${width.toFixed(1)}" height="${String(height)}" rx="8"/>`;
+  return `<rect class="${kind}" x="${left}" y="${top}" width="${width.toFixed(1)}" height="${height}" rx="8"/>`;
 }
 
 function escaped(text: string): string {

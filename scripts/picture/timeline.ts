@@ -29,7 +29,7 @@ export class Timeline {
    * end of the animation.
    */
   show(from: number, until = this.#loop): string {
-    const name = `show-${String(this.#shown.length + 1)}`;
+    const name = `show-${this.#shown.length + 1}`;
     const hidden = `0%, ${this.#percent(from)} { opacity: 0 }`;
     const visible = `${this.#percent(from + FADE_MS)}, ${this.#percent(until - FADE_MS)} { opacity: 1 }`;
     const gone = `${this.#percent(until)}, to { opacity: 0 }`;
@@ -39,7 +39,7 @@ export class Timeline {
 
   /** Returns the CSS that slides `cover` to the right and animates the elements registered with `show`. */
   css(): string {
-    const shown = this.#shown.map((_, index) => `show-${String(index + 1)}`);
+    const shown = this.#shown.map((_, index) => `show-${index + 1}`);
     const animations = ['scene', 'cover', ...shown].map(
       (name) => `.${name} { animation: ${name} ${this.#loop.toFixed(0)}ms linear infinite }`,
     );
@@ -47,7 +47,7 @@ export class Timeline {
       '.cover { display: inline }',
       ...animations,
       '@keyframes scene { 0%, to { opacity: 0 } 2%, 98% { opacity: 1 } }',
-      `@keyframes cover { ${this.#percent(this.#milliseconds)}, to { transform: translateX(${String(this.#right - this.#left)}px) } }`,
+      `@keyframes cover { ${this.#percent(this.#milliseconds)}, to { transform: translateX(${this.#right - this.#left}px) } }`,
       ...this.#shown,
     ].join('\n');
   }

@@ -11,7 +11,7 @@ const { DATABASE_URL = '', NAME = '' } = process.env;
 
 /** Sends a request to the database, and resolves with whether it was accepted. */
 async function send(operation: string, value: bigint | number): Promise<boolean> {
-  const { ok } = await fetch(`${DATABASE_URL}/${NAME}/${operation}/${String(value)}`);
+  const { ok } = await fetch(`${DATABASE_URL}/${NAME}/${operation}/${value}`);
   return ok;
 }
 

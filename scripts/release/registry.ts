@@ -22,7 +22,7 @@ export function registryProblem(registry: string): string | undefined {
   }
   const chart = `${registry}/charts/leasehold`;
   if (chart.length > MAX_NAME_LENGTH) {
-    return `--registry is too long: ${chart} exceeds ${String(MAX_NAME_LENGTH)} characters`;
+    return `--registry is too long: ${chart} exceeds ${MAX_NAME_LENGTH} characters`;
   }
   if (DOCKER_HUB.test(url.hostname)) {
     return 'Docker Hub has no nested repositories, so it cannot store the chart at OWNER/charts/leasehold: use another registry, such as ghcr.io/OWNER';

@@ -46,7 +46,7 @@ export function forwardingNetwork(cluster: Cluster): Network {
       const port = parseAddress(address)?.port ?? 0;
       const outcome = await forwardPort(cluster, { namespace, pod, port }, signal);
       if (outcome.kind === 'done') return outcome.body;
-      const error = errorOf(outcome, `forward port ${String(port)} of Pod ${pod}`, PERMISSION);
+      const error = errorOf(outcome, `forward port ${port} of Pod ${pod}`, PERMISSION);
       if (error.code === 'FORBIDDEN') throw (forbiddenError ??= error);
       throw error;
     };

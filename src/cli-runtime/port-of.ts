@@ -9,7 +9,7 @@ import { invalid } from '../util/errors.ts';
 export function portOf(flag: string, text: string, min: 0 | 1 = 0): number {
   const port = Number(text);
   if (text.trim() !== '' && Number.isInteger(port) && port >= min && port < 65_536) return port;
-  throw invalid(`${flag} must be a number from ${String(min)} to 65535, not ${text}`);
+  throw invalid(`${flag} must be a number from ${min} to 65535, not ${text}`);
 }
 
 /**

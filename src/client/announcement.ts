@@ -76,10 +76,7 @@ export function announcementOf(
   };
   const text = line(header);
   if (Buffer.byteLength(text) > HEADER_BYTES) return undefined;
-  const path = join(
-    directory,
-    `${String(process.pid)}-${builtins.crypto.randomBytes(4).toString('hex')}`,
-  );
+  const path = join(directory, `${process.pid}-${builtins.crypto.randomBytes(4).toString('hex')}`);
   const onError = (error: unknown): void => {
     warn(
       `if this process crashes, its locks and elections wait for their TTL, because it cannot report them to leasehold run (${textOf(error)}): let it write to ${dirname(directory)}, as the same user as leasehold run`,

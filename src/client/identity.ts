@@ -99,7 +99,7 @@ export function identityOf(
  */
 function processName(env: NodeJS.ProcessEnv): string {
   const isInPod = env.KUBERNETES_SERVICE_HOST !== undefined;
-  return isInPod ? hostname() : `${hostname()}-${String(process.pid)}`;
+  return isInPod ? hostname() : `${hostname()}-${process.pid}`;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Lease } from '../protocol/lease.ts';
  * @param slot - the position of the lock or term in that file
  */
 export function leasePath(path: string, slot: number): string {
-  return `${path}.${String(slot)}`;
+  return `${path}.${slot}`;
 }
 
 /**
@@ -18,7 +18,7 @@ export function leasePath(path: string, slot: number): string {
  */
 export function withChecksum(lease: Lease): string {
   const text = JSON.stringify(lease);
-  return `${String(builtins.zlib.crc32(text))}\n${text}`;
+  return `${builtins.zlib.crc32(text)}\n${text}`;
 }
 
 /** Parses a Lease file. Returns undefined if the checksum does not match. */

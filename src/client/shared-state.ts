@@ -37,17 +37,15 @@ export class SharedState {
         `the count of a latch must be from 1 to 1,000,000,000, not ${numberText(count)}`,
       );
     }
-    const cell = this.#states.cell(name, `latch ${String(count)}`, latchKind(name, count));
+    const cell = this.#states.cell(name, `latch ${count}`, latchKind(name, count));
     return new Latch(name, count, cell);
   }
 
   barrier(name: string, { parties }: BarrierOptions): Barrier {
     if (!Number.isInteger(parties) || parties < 1 || parties > MAX_PARTIES) {
-      throw invalid(
-        `a barrier must have 1 to ${String(MAX_PARTIES)} parties, not ${numberText(parties)}`,
-      );
+      throw invalid(`a barrier must have 1 to ${MAX_PARTIES} parties, not ${numberText(parties)}`);
     }
-    const cell = this.#states.cell(name, `barrier ${String(parties)}`, barrierKind(name, parties));
+    const cell = this.#states.cell(name, `barrier ${parties}`, barrierKind(name, parties));
     return new Barrier(name, parties, this.#context, cell, this.#waiting);
   }
 

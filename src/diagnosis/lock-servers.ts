@@ -46,7 +46,7 @@ export function diagnoseLockServer(observed: ObservedLockServer): LockServerProb
     problems.push({
       kind: 'partitions-unserved',
       severity: 'warning',
-      cause: `${String(partsWithoutServer.length)} of ${String(parts)} partitions of lock server ${name} have no server: locks in these partitions are unavailable`,
+      cause: `${partsWithoutServer.length} of ${parts} partitions of lock server ${name} have no server: locks in these partitions are unavailable`,
       remedy: [
         {
           text: 'if a server has just ended, others take over within seconds; otherwise check the logs of the servers',

@@ -51,7 +51,7 @@ function terminationsOf({ metadata, status }: Pod): Termination[] {
   const terminations = ends.map(({ reason = 'ended', exitCode, finishedAt }): Termination => {
     return {
       pod,
-      why: `${reason}, exit code ${String(exitCode)}`,
+      why: `${reason}, exit code ${exitCode}`,
       at: parseTime(finishedAt) ?? null,
     };
   });

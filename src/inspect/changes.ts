@@ -234,7 +234,7 @@ export class ChangeTracker {
     this.emit(after, 'resized', {
       mode: 'permit',
       permits: is?.limit ?? stated,
-      reason: is ? `its programs state ${String(stated)}` : 'as its programs state',
+      reason: is ? `its programs state ${stated}` : 'as its programs state',
     });
   }
 
@@ -365,12 +365,12 @@ function keyOf(facts: Facts): string {
 function renewalOf(facts: Facts): { id: string; at: number; every: number } | undefined {
   if (facts.kind === 'session' && facts.process !== undefined && facts.lockingPod === undefined) {
     const at = facts.renewedAt ?? 0;
-    return { id: `${facts.uid} ${String(at)}`, at, every: facts.ttlSeconds * 1_000 };
+    return { id: `${facts.uid} ${at}`, at, every: facts.ttlSeconds * 1_000 };
   }
   if (facts.kind === 'election' && facts.leader !== undefined) {
     const at = facts.renewedAt ?? 0;
     const every = Math.max(1, facts.durationSeconds) * 1_000;
-    return { id: `${facts.uid} ${facts.leader} ${String(at)}`, at, every };
+    return { id: `${facts.uid} ${facts.leader} ${at}`, at, every };
   }
   return undefined;
 }

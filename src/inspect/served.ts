@@ -131,7 +131,7 @@ export function serverLockFacts(
 
 /** Formats the attempt id of a holder or waiter on a lock server. The client's events and logs use the same format. */
 export function attemptOf({ session, id }: Pick<EntryInfo, 'session' | 'id'>): string {
-  return `${session.slice(session.lastIndexOf('-') + 1)}.${String(id)}`;
+  return `${session.slice(session.lastIndexOf('-') + 1)}.${id}`;
 }
 
 /**

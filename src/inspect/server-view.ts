@@ -26,7 +26,7 @@ export class InternalLocks {
 
 function shardsOf(server: string): readonly string[] {
   const { shards } = serviceNames(server);
-  return Array.from({ length: PARTITIONS }, (_, number) => `${shards}.shard-${String(number)}`);
+  return Array.from({ length: PARTITIONS }, (_, number) => `${shards}.shard-${number}`);
 }
 
 /** The members of a lock server and the partitions that each one owns, derived from the server's internal locks. */

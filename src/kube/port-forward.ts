@@ -45,7 +45,7 @@ export async function forwardPort(
   const until = clock.now() + DEADLINE_MS;
   const endpoint = new Endpoint(access, clock);
   const resource = `/api/v1/namespaces/${namespace}/pods/${pod}/portforward`;
-  const url = new URL(endpoint.path(resource, `ports=${String(port)}`), access.server);
+  const url = new URL(endpoint.path(resource, `ports=${port}`), access.server);
   const sockets = new Sockets(access, clock);
   const upgrade = async (refused: boolean): Promise<Outcome<Duplex>> => {
     const headers = await endpoint.headers(refused, until - clock.now(), signal);

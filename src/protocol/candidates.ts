@@ -26,7 +26,7 @@ export function processNameOf(identity: string): string {
 }
 
 export function candidateFields({ identity, priority }: Candidate): string {
-  return `candidate=${encodeURIComponent(identity.toWellFormed())} priority=${String(priority)}`;
+  return `candidate=${encodeURIComponent(identity.toWellFormed())} priority=${priority}`;
 }
 
 export function candidateOf({ text }: Entry): Candidate | undefined {

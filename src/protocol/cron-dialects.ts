@@ -92,7 +92,7 @@ function plainWildcard(field: string, other: string): string {
 function untilSaturday(part: string): string {
   const [, from = '', step = ''] = /^(\w+)\/(\d+)$/.exec(part) ?? [];
   const first = Number(from) || DAYS.findIndex((name) => name === from.toUpperCase());
-  return first > 0 && (7 - first) % Number(step) === 0 ? `${String(first)}-6/${step}` : part;
+  return first > 0 && (7 - first) % Number(step) === 0 ? `${first}-6/${step}` : part;
 }
 
 function isYear(field = ''): boolean {

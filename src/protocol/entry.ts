@@ -60,7 +60,7 @@ const recent = new Map<string, Entry>();
 const MAX_RECENT = 256;
 
 export function attemptId(sessionSuffix: string, counter: number): string {
-  return `${sessionSuffix}-${String(counter)}`;
+  return `${sessionSuffix}-${counter}`;
 }
 
 /** Formats the annotation value for a new attempt: a waiter if `seen` is set, otherwise a holder. */

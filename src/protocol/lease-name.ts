@@ -26,7 +26,7 @@ export interface LeaseName {
 export function leaseName(original: string): LeaseName {
   if (typeof original !== 'string' || original === '' || original.length > MAX_NAME_LENGTH) {
     throw invalid(
-      `a name must be a string of 1 to ${String(MAX_NAME_LENGTH)} characters; this one is ${typeof original === 'string' ? `${String(original.length)} long` : `of type ${typeof original}`}`,
+      `a name must be a string of 1 to ${MAX_NAME_LENGTH} characters; this one is ${typeof original === 'string' ? `${original.length} long` : `of type ${typeof original}`}`,
     );
   }
   if (original.length <= 253 && DNS_SUBDOMAIN.test(original)) return { lease: original, original };

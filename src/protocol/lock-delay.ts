@@ -23,6 +23,6 @@ export function lockDelaySeconds(
   const seconds = duration === undefined ? 0 : milliseconds(duration, what) / 1_000;
   if (Number.isInteger(seconds) && seconds <= MAX_LOCK_DELAY) return seconds || undefined;
   throw invalid(
-    `${what} is ${textOfDuration(duration)}: ${secondsHint(duration) ?? `give whole seconds, from '0s' to '${String(MAX_LOCK_DELAY)}s'`}`,
+    `${what} is ${textOfDuration(duration)}: ${secondsHint(duration) ?? `give whole seconds, from '0s' to '${MAX_LOCK_DELAY}s'`}`,
   );
 }

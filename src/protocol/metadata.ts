@@ -27,7 +27,7 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
   const text = JSON.stringify(metadata).replaceAll(' ', '\\u0020');
   if (text.length > MAX_LENGTH) {
     throw invalid(
-      `metadata may have at most ${String(MAX_LENGTH)} characters as JSON (a space counts as 6), but has ${String(text.length)}: store the data elsewhere, and pass a reference to it`,
+      `metadata may have at most ${MAX_LENGTH} characters as JSON (a space counts as 6), but has ${text.length}: store the data elsewhere, and pass a reference to it`,
     );
   }
   return text;
@@ -64,9 +64,7 @@ export function metadataOf({ text }: Entry): Metadata | undefined {
 /** Validates the length of the reason for a release request or for pausing a job. */
 export function checkReason(reason: string): void {
   if (reason.length <= MAX_LENGTH) return;
-  throw invalid(
-    `the reason may have at most ${String(MAX_LENGTH)} characters: it has ${String(reason.length)}`,
-  );
+  throw invalid(`the reason may have at most ${MAX_LENGTH} characters: it has ${reason.length}`);
 }
 
 /**

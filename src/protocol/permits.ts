@@ -11,7 +11,7 @@ export interface PermitsOverride {
 const MAX_PERMITS = 1_000_000;
 
 export function formatResizing({ limit, stated }: PermitsOverride): string {
-  return `limit=${String(limit)} stated=${String(stated)}`;
+  return `limit=${limit} stated=${stated}`;
 }
 
 /** Returns undefined if the text is malformed. */

@@ -169,7 +169,7 @@ function holderKeyOf(requestKey: string): string {
 export function holderIdentityOf(holders: readonly Entry[]): string {
   const first = holders[0];
   if (!first) return '';
-  return holders.length === 1 ? first.session : `${first.session} +${String(holders.length - 1)}`;
+  return holders.length === 1 ? first.session : `${first.session} +${holders.length - 1}`;
 }
 
 /** Whether leasehold can have left this `holderIdentity` in a lock with these holders. */

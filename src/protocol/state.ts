@@ -91,7 +91,7 @@ export function describeState({ kind, fields, lease }: StateRecord): string {
       if (fields.get('broken') === '1') return 'broken';
       const keys = Object.keys(lease.metadata.annotations ?? {});
       const arrived = keys.filter((key) => key.startsWith(PARTY_PREFIX)).length;
-      return `${String(arrived)} of ${field('parties')} arrived`;
+      return `${arrived} of ${field('parties')} arrived`;
     }
     default:
       return formatPairs([...fields].filter(([key]) => !COMMON_FIELDS.includes(key)));
@@ -166,5 +166,5 @@ function parseApplied(text: string): Applied | undefined {
 }
 
 function appliedText({ sequence, at, from }: Applied): string {
-  return `seq=${String(sequence)} at=${String(at)} from=${from}`;
+  return `seq=${sequence} at=${at} from=${from}`;
 }

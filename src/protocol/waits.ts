@@ -39,7 +39,7 @@ const MAX_LENGTH = 8_192;
 export function formatWaits(waits: Iterable<Wait>): string {
   let text = '';
   for (const { number, kind, namespace, lock, behind, keeps } of waits) {
-    const one = `${String(number)}:${kind}:${namespace}/${lock}:${behind}:${keeps.join(',')}`;
+    const one = `${number}:${kind}:${namespace}/${lock}:${behind}:${keeps.join(',')}`;
     if (text.length + one.length >= MAX_LENGTH) continue;
     text = text === '' ? one : `${text} ${one}`;
   }

@@ -171,7 +171,7 @@ export class Claims {
     const { signal: closing } = this.#closing;
     if (closing.aborted) throw reasonOf(closing);
     if (this.#claims.size >= MAX_CLAIMS) {
-      const message = `the sidecar already holds or awaits ${String(MAX_CLAIMS)} locks, which is its limit`;
+      const message = `the sidecar already holds or awaits ${MAX_CLAIMS} locks, which is its limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     if (spec.mode === 'lead') this.#endAbandonedTerm(spec.lock, owner);

@@ -25,7 +25,7 @@ export function trackRequest(socket: Socket, response: ServerResponse): Dedicate
     const { remoteAddress = '', remotePort } = socket;
     if (remotePort !== port || !LOOPBACK.includes(remoteAddress)) {
       throw invalid(
-        `the parameter port is ${String(port)}, but the connection comes from ${remoteAddress} port ${String(remotePort)}: connect directly, without a proxy or tunnel`,
+        `the parameter port is ${port}, but the connection comes from ${remoteAddress} port ${String(remotePort)}: connect directly, without a proxy or tunnel`,
       );
     }
     if (!isDedicated(socket) || !response.shouldKeepAlive) {

@@ -234,7 +234,7 @@ async function readBodyText(request: IncomingMessage): Promise<string> {
   if (Number(length) === 0 && encoding === undefined) return '';
   const text = await bodyOf(request);
   if (text !== undefined) return text;
-  throw new HttpError(413, `the body is longer than ${String(MAX_BODY_BYTES)} bytes`);
+  throw new HttpError(413, `the body is longer than ${MAX_BODY_BYTES} bytes`);
 }
 
 /** Responds to a request that Node's HTTP parser has rejected. */
@@ -250,7 +250,7 @@ function rejectMalformed(
     : 'this is not an HTTP request';
   const status = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
   const body = `${JSON.stringify({ code: 'INVALID_ARGUMENT', message })}\n`;
-  const head = `content-type: application/json\r\ncontent-length: ${String(body.length)}\r\nconnection: close`;
+  const head = `content-type: application/json\r\ncontent-length: ${body.length}\r\nconnection: close`;
   const common = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   socket.end(`HTTP/1.1 ${status}\r\n${common.join('')}${head}\r\n\r\n${body}`);
 }

@@ -159,7 +159,7 @@ export class Leaders {
     // Do not count failed candidacies: they stay in the map until the next poll, which may never come.
     const active = [...this.#candidacies.values()].filter(({ failure }) => !failure);
     if (active.length >= MAX_ELECTIONS) {
-      const message = `the sidecar takes part in ${String(MAX_ELECTIONS)} elections, which is the limit`;
+      const message = `the sidecar takes part in ${MAX_ELECTIONS} elections, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     const election = this.#elections.election(name);

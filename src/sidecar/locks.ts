@@ -82,7 +82,7 @@ export class Locks {
       // time with the lock.
       return heldAtMost(asHold(held), atMost);
     };
-    const requestedMode = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
+    const requestedMode = permits === undefined ? (mode ?? 'write') : `${permits} permits`;
     return { lock: lockOf(request), mode: requestedMode, lockDelayMs: lockDelay, acquire };
   }
 
@@ -107,7 +107,7 @@ export class Locks {
       }
     }
     // With a plain number, the library's error would give advice on units that is wrong for other languages.
-    return lock.acquire({ ...options, timeout: `${String(Math.ceil(timeout))}ms` });
+    return lock.acquire({ ...options, timeout: `${Math.ceil(timeout)}ms` });
   }
 
   /**

@@ -34,7 +34,7 @@ export class Processes {
       throw new HttpError(409, `process id ${id} is taken: choose a new one for each connection`);
     }
     if (this.#connected.size >= MAX_PROCESSES) {
-      const message = `${String(MAX_PROCESSES)} processes are connected, which is the limit: acquire without the header Leasehold-Process`;
+      const message = `${MAX_PROCESSES} processes are connected, which is the limit: acquire without the header Leasehold-Process`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     const owner = Symbol(id);

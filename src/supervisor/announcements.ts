@@ -73,7 +73,7 @@ export class Announcements {
 
   /** The environment variable that tells the supervised command where this directory is. */
   get variables(): Record<string, string> {
-    return { [SUPERVISOR_VARIABLE]: `${String(process.pid)}:${this.#directory}` };
+    return { [SUPERVISOR_VARIABLE]: `${process.pid}:${this.#directory}` };
   }
 
   /**

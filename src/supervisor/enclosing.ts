@@ -71,7 +71,7 @@ export async function checkNotNested(
   const outer = namesakes.find((hold) => !lease || isHeldBy(lease, hold));
   if (!outer) return;
   const what = `${call.command === 'exec' ? 'lock' : 'election'} ${call.name}`;
-  const who = `the enclosing ${outer.command} (PID ${String(outer.pid)})`;
+  const who = `the enclosing ${outer.command} (PID ${outer.pid})`;
   if (lease && permits === undefined && awaitingHolds(all).includes(outer)) {
     throw new LeaseholdError(
       'REENTRANT',

@@ -18,7 +18,7 @@ export interface Invocation {
 export function throughShell({ words, environment }: Invocation): Invocation {
   if (!canExpand()) return { words, environment };
   const copies = Object.entries(environment).flatMap(([name, value], index) =>
-    value === undefined ? [] : [[`${PREFIX}${String(index)}`, `${name}=${value}`] as const],
+    value === undefined ? [] : [[`${PREFIX}${index}`, `${name}=${value}`] as const],
   );
   const assignments = copies.map(([copy]) => `\${${copy}}`).join(' ');
   // `env` would take such a command for a further assignment.

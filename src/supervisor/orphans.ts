@@ -52,7 +52,7 @@ export class Orphans {
     for (let left = this.#workers(); left[0]; left = this.#workers()) {
       if (performance.now() >= killAt + EXIT_TIMEOUT_MS) {
         const { id } = left[0];
-        throw new Error(`its child process ${programOf(id)} (PID ${String(id)}) survives SIGKILL`);
+        throw new Error(`its child process ${programOf(id)} (PID ${id}) survives SIGKILL`);
       }
       for (const { id } of performance.now() >= killAt ? left : []) {
         if (isWatchdog(id)) killCommandOf(id);

@@ -92,13 +92,13 @@ export function programOf(id: number): string {
 
 /** Whether the process is known to ignore the signal. gVisor does not report that. */
 export function ignoresSignal(id: number, signal: NodeJS.Signals): boolean {
-  const [, mask = '0'] = /^SigIgn:\s*([\da-f]+)$/m.exec(read(`${String(id)}/status`)) ?? [];
+  const [, mask = '0'] = /^SigIgn:\s*([\da-f]+)$/m.exec(read(`${id}/status`)) ?? [];
   return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
 }
 
 export function ownDescriptors(): Descriptor[] {
   return [...targetsOf('self')].map(([fd, target]) => {
-    const [, octal = ''] = /^flags:\s*(\d+)/m.exec(read(`self/fdinfo/${String(fd)}`)) ?? [];
+    const [, octal = ''] = /^flags:\s*(\d+)/m.exec(read(`self/fdinfo/${fd}`)) ?? [];
     const flags = Number.parseInt(octal, 8);
     const access = (flags & FLAGS.access) === 0 ? 'read' : 'write';
     return { fd, target, access, isCloseOnExec: (flags & FLAGS.closeOnExec) !== 0 };
@@ -108,8 +108,8 @@ export function ownDescriptors(): Descriptor[] {
 /** Returns what each descriptor of a process refers to. Its number is one of {@link selfAndParent}. */
 export function targetsOf(id: number | 'self'): Map<number, string> {
   const targets = new Map<number, string>();
-  for (const fd of numbersIn(`${String(id)}/fd`)) {
-    const target = unlessThrown(() => readlinkSync(`/proc/${String(id)}/fd/${String(fd)}`));
+  for (const fd of numbersIn(`${id}/fd`)) {
+    const target = unlessThrown(() => readlinkSync(`/proc/${id}/fd/${fd}`));
     if (target !== undefined) targets.set(fd, target);
   }
   return targets;
@@ -137,10 +137,10 @@ function readStat(directory: string): LiveProcess | undefined {
 
 /** Reads a file that shows the memory of a process. After the main thread's exit, only the other threads have it. */
 function readMemory(id: number, name: 'environ' | 'cmdline'): string {
-  const text = read(`${String(id)}/${name}`);
+  const text = read(`${id}/${name}`);
   if (text !== '') return text;
-  const thread = numbersIn(`${String(id)}/task`).find((one) => one !== id);
-  return thread === undefined ? '' : read(`${String(id)}/task/${String(thread)}/${name}`);
+  const thread = numbersIn(`${id}/task`).find((one) => one !== id);
+  return thread === undefined ? '' : read(`${id}/task/${thread}/${name}`);
 }
 
 function numbersIn(directory: string): number[] {

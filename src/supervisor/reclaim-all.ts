@@ -66,7 +66,7 @@ export async function reclaimAll(
   };
   const logDelay = (): void => {
     log(
-      `the API server does not answer; trying for up to ${String(timeoutMs / 1_000)} s to release the locks of the command, or until SIGTERM`,
+      `the API server does not answer; trying for up to ${timeoutMs / 1_000} s to release the locks of the command, or until SIGTERM`,
     );
   };
   if (shutdown.aborted) onShutdown();

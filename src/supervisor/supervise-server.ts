@@ -54,10 +54,8 @@ export async function superviseServer(
     if (signals.received || !RESTART_EXIT_CODES.has(code)) return second.exitCode ?? code;
     if (clock.now() - startedAt > STABLE_AFTER_MS) restarts = 0;
     const backoffMs = restarts === 0 ? 0 : backoffDelay(BACKOFF, restarts - 1);
-    const when = backoffMs === 0 ? 'at once' : `in ${String(backoffMs / 1_000)} s`;
-    printMessage(
-      `the lock server has crashed with exit code ${String(code)} and starts again ${when}`,
-    );
+    const when = backoffMs === 0 ? 'at once' : `in ${backoffMs / 1_000} s`;
+    printMessage(`the lock server has crashed with exit code ${code} and starts again ${when}`);
     await pause(clock, backoffMs, shutdown);
     restarts += 1;
   }

@@ -149,7 +149,7 @@ export class Supervisor {
     if (this.#hasWarnedOfIndirectChild) return;
     this.#hasWarnedOfIndirectChild = true;
     this.#log(
-      `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks are then freed only after their ttl; ${REMEDY}`,
+      `process ${pid} uses leasehold and is not the command itself, so its death cannot be detected and its locks are then freed only after their ttl; ${REMEDY}`,
     );
   }
 }

@@ -114,7 +114,7 @@ export class TestCluster implements AsyncDisposable {
   server(service: string, options: TestServerOptions = {}): TestProcess {
     serviceNames(service);
     this.#servers += 1;
-    const { name = `${service}-server-${String(this.#servers)}`, ttl = '5s', ...others } = options;
+    const { name = `${service}-server-${this.#servers}`, ttl = '5s', ...others } = options;
     const process = this.process(name, { ...others, ttl });
     const { leasehold } = process;
     const { namespace } = leasehold;

@@ -4,7 +4,7 @@ export function durationText(seconds: number): string {
   const whole = Math.floor(Math.abs(seconds));
   const sign = seconds <= -1 ? '-' : '';
   const [minutes, hours, days] = [60, 3_600, 86_400].map((unit) => Math.floor(whole / unit));
-  if (whole < 120) return `${sign}${String(whole)}s`;
+  if (whole < 120) return `${sign}${whole}s`;
   if (whole < 600) return `${sign}${units(minutes, 'm', whole % 60, 's')}`;
   if (whole < 3 * 3_600) return `${sign}${String(minutes)}m`;
   if (whole < 8 * 3_600)
@@ -17,17 +17,17 @@ export function durationText(seconds: number): string {
 }
 
 function units(large = 0, largeUnit: string, small: number, smallUnit: string): string {
-  return `${String(large)}${largeUnit}${small === 0 ? '' : `${String(small)}${smallUnit}`}`;
+  return `${large}${largeUnit}${small === 0 ? '' : `${small}${smallUnit}`}`;
 }
 
 /** Joins up to `max` names with commas, followed by "and N more" if there are more. */
 export function listed(names: readonly string[], max: number): string {
   if (names.length === 0) return 'nothing';
   const more = names.length - max;
-  return `${names.slice(0, max).join(', ')}${more > 0 ? ` and ${String(more)} more` : ''}`;
+  return `${names.slice(0, max).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 /** A number with its noun, such as `1 permit` or `2 permits`. */
 export function counted(number: number, what: string): string {
-  return `${String(number)} ${what}${number === 1 ? '' : 's'}`;
+  return `${number} ${what}${number === 1 ? '' : 's'}`;
 }

@@ -42,7 +42,7 @@ export async function startFake(api: Api, firstFence?: bigint): Promise<Backend>
     setUnavailable: (on) => driver.ok('fake-unavailable', { on }),
     nextTick: (name) => driver.ok('fake-tick', { name }),
     untilWaiting: (name, count) =>
-      eventually(`${String(count)} waiters for ${name}`, async () => {
+      eventually(`${count} waiters for ${name}`, async () => {
         const { waiting } = await driver.ok('status', { name });
         return Number(waiting) === count;
       }),
@@ -88,7 +88,7 @@ export async function startReal(
     // Count the client's requests that have status 423 (waiting). The status of the lock cannot be used, because it
     // omits the callers that are queued inside the sidecar.
     untilWaiting: (name, count) =>
-      eventually(`${String(count)} waiters for ${name}`, async () => {
+      eventually(`${count} waiters for ${name}`, async () => {
         const statuses = await sendToClaims(name, 'GET');
         return statuses.filter((status) => status === 423).length === count;
       }),

@@ -155,7 +155,7 @@ describe.concurrent('when the validity of the lock runs out, the bash client', (
       _leasehold_now() { lh_now=$clock; }
       _leasehold_kill() { echo "$1 $clock" >&8; [[ $1 == TERM ]] || kill -KILL "$2"; }
       sleep() { clock=$((clock + 10#\${1/./})); }
-      curl() { printf 'HTTP/1.1 200 OK\\nleasehold-ttl: ${String(ttl)}\\nleasehold-held-for: %s\\n' "$(_leasehold_seconds $((${String(endsAt * 100)} - clock)))"; }
+      curl() { printf 'HTTP/1.1 200 OK\\nleasehold-ttl: ${ttl}\\nleasehold-held-for: %s\\n' "$(_leasehold_seconds $((${endsAt * 100} - clock)))"; }
       leasehold_run ${options} virtual /bin/sleep 600`).finished;
     return [...output.matchAll(/^(?:TERM|KILL) (\d+)$/gm)].map(([, time]) => Number(time) / 100);
   }

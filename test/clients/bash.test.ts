@@ -201,7 +201,7 @@ it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     const holders = ['trap "" TERM', 'trap "exit 3" TERM'].map(async (trap, index) => {
-      const lock = cluster.node.lock(`${signal}/bash-${String(index)}`);
+      const lock = cluster.node.lock(`${signal}/bash-${index}`);
       const work = `${trap}; echo $$; while sleep 0.1; do :; done`;
       const program = runInBash(own.url, lock.name, 'sh', '-c', work);
       const pid = Number((await program.printed(/^(\d+)\n/))[1]);

@@ -50,8 +50,8 @@ export class Cluster implements AsyncDisposable {
   async route(): Promise<{ readonly proxy: FaultProxy; readonly kubeconfig: string }> {
     const { port } = this.#server;
     const proxy = await FaultProxy.start([port]);
-    const kubeconfig = `${this.kubeconfig}-${String(proxy.port)}`;
-    const text = this.#server.kubeconfig().replace(`:${String(port)}`, `:${String(proxy.port)}`);
+    const kubeconfig = `${this.kubeconfig}-${proxy.port}`;
+    const text = this.#server.kubeconfig().replace(`:${port}`, `:${proxy.port}`);
     await writeFile(kubeconfig, text, { mode: 0o600 });
     return { proxy, kubeconfig };
   }

@@ -52,7 +52,7 @@ export class FaultProxy implements Disposable {
   }
 
   get url(): string {
-    return `http://127.0.0.1:${String((this.#server.address() as AddressInfo).port)}`;
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
   /** For each of these HTTP methods, drops the response to the first request, except a process's registration. */

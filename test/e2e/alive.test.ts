@@ -42,7 +42,7 @@ test('a force-deleted Pod whose container still runs keeps its lock until the TT
   const [lost] = await loggedOnNode(first.metadata, 'held');
   const held = (await loggedOnNode(first.metadata, 'still')).filter(({ valid }) => valid);
   process.stdout.write(
-    `from the deletion by force to the next holder: ${String(next.at - deletedAt)} ms, and ${String(next.at - renewedAt)} ms from a renewal before it\n`,
+    `from the deletion by force to the next holder: ${next.at - deletedAt} ms, and ${next.at - renewedAt} ms from a renewal before it\n`,
   );
 
   expect(processesOf(first)).not.toEqual([]);

@@ -8,7 +8,7 @@ const LONG_TTL_MS = parseInt(LONG_TTL.TTL) * 1_000;
 const world = useWorld();
 
 function report(what: string, from: number, to: number): void {
-  process.stdout.write(`${what}: ${String(to - from)} ms\n`);
+  process.stdout.write(`${what}: ${to - from} ms\n`);
 }
 
 describe("when the lock holder's process is killed inside its container", () => {

@@ -69,7 +69,7 @@ test(
     await scrapeUntil('a leader', (text) => /^leasehold_election_info\{.*leader="web-/m.test(text));
     for (let crash = 1; crash <= REPLICAS; crash += 1) {
       await scrapeUntil(
-        `crash ${String(crash)}`,
+        `crash ${crash}`,
         (text) => Number(/^leasehold_election_crashes_total\{.* (\d+)$/m.exec(text)?.[1]) >= crash,
       );
     }

@@ -94,9 +94,7 @@ test("a crashed Pod's lock is handed over after helm install, and locks keep wor
 
   for (const name of ['first', 'second']) await runByTheChart(name, LONG_TTL);
   const [holder] = await world().logs.untilLogged('holds');
-  process.stdout.write(
-    `from helm install to a lock in a Pod: ${String(holder.at - startedAt)} ms\n`,
-  );
+  process.stdout.write(`from helm install to a lock in a Pod: ${holder.at - startedAt} ms\n`);
 
   await world().logs.untilLogged('waiting');
   await leadingOperator(world());

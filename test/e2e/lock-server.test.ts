@@ -36,7 +36,7 @@ async function replace(deployment: string): Promise<void> {
   const slowest = Math.max(...reports.map(({ slowestMs = 0 }) => slowestMs));
   const seconds = (until - from) / 1_000;
   process.stdout.write(
-    `${deployment} was replaced in ${seconds.toFixed(0)} s, at ${String(Math.round(sum(({ requests }) => requests) / seconds))} locks a second: the longest wait for a free lock took ${slowest.toFixed(0)} ms\n`,
+    `${deployment} was replaced in ${seconds.toFixed(0)} s, at ${Math.round(sum(({ requests }) => requests) / seconds)} locks a second: the longest wait for a free lock took ${slowest.toFixed(0)} ms\n`,
   );
 }
 

@@ -89,8 +89,7 @@ describe.concurrent('Pod locks', () => {
   test(
     "a Pod's lock is released without a grace period if the kubelet shows that no container runs",
     inWorld(async (world) => {
-      const exits = (code: number): object =>
-        shell(world, `exit-${String(code)}`, `exit ${String(code)}`);
+      const exits = (code: number): object => shell(world, `exit-${code}`, `exit ${code}`);
       const runs = shell(world, 'runs', 'sleep infinity & wait');
       const sidecar = { ...runs, restartPolicy: 'Always' };
       const specs = {
@@ -162,7 +161,7 @@ test(
     await world.logs.untilLogged('held');
     for (let round = 0; round < kills; round += 1) {
       await world.create('/apis/batch/v1', 'jobs', {
-        metadata: { name: `round-${String(round)}` },
+        metadata: { name: `round-${round}` },
         spec: { parallelism: 2, completions: 2, backoffLimit: 0, template },
       });
       await eventually('a Job that holds the lock', async () => {

@@ -94,7 +94,7 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
   const megabytes = (await stat(archive)).size / 1e6;
   process.stderr.write(`the image has ${megabytes.toFixed(0)} MB\n`);
   if (megabytes >= maxMegabytes) {
-    throw new Error(`the image must be smaller than ${String(maxMegabytes)} MB`);
+    throw new Error(`the image must be smaller than ${maxMegabytes} MB`);
   }
   return archive;
 }

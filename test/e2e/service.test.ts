@@ -63,7 +63,7 @@ test('a Service routes to the leader, and no request needs more than one retry d
   const [ended] = await world().logs.untilLogged('loaded');
   const { requests = 0, perSecond = 0, failed, failedTwice, slowestMs } = ended;
   process.stdout.write(
-    `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest response took ${String(slowestMs)} ms\n`,
+    `at ${perSecond} a second to the leader's Service: ${requests} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest response took ${String(slowestMs)} ms\n`,
   );
   // The load generator aims at 100 requests per second. Even a slow machine must reach a tenth of that.
   expect(perSecond).toBeGreaterThan(10);

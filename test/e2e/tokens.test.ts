@@ -23,7 +23,7 @@ async function connectWith(
   env: object[] = [],
 ): Promise<string> {
   pods += 1;
-  const name = `pod-${String(pods)}`;
+  const name = `pod-${pods}`;
   const program = `
     const warnings = [];
     const onEvent = (event) => event.type === 'container-unknown' && warnings.push(event.warning);

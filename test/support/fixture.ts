@@ -59,7 +59,7 @@ async function createFixture() {
   /** Writes a temporary file, such as a kubeconfig, and returns its path. */
   const file = async (text: string): Promise<string> => {
     files += 1;
-    const path = join(directory, `file-${String(files)}`);
+    const path = join(directory, `file-${files}`);
     await writeFile(path, text, { mode: 0o600 });
     return path;
   };

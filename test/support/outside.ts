@@ -37,7 +37,7 @@ export async function startClusterProxy(cluster: ClusterAccess): Promise<Cluster
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
-    url: `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`,
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     forwarding,
     async [Symbol.asyncDispose]() {
       forwarding.cut();

@@ -17,7 +17,7 @@ export default class ProgressReporter extends DefaultReporter {
     this.#finished += 1;
     // In a terminal, Vitest shows the progress itself.
     if (!this.isTTY && this.#finished % Math.ceil(this.#total / PROGRESS_STEPS) === 0) {
-      this.log(`${String(this.#finished)} of ${String(this.#total)} files`);
+      this.log(`${this.#finished} of ${this.#total} files`);
     }
   }
 

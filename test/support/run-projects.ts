@@ -71,9 +71,9 @@ function summary(
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
   const selected = tests.filter(({ tags }) => long === undefined || tags.includes('long') === long);
   const skipped = selected.length - numPassedTests - numFailedTests;
-  const counts = `${String(numPassedTests)} passed, ${String(numFailedTests)} failed${skipped > 0 ? `, ${String(skipped)} skipped` : ''}`;
+  const counts = `${numPassedTests} passed, ${numFailedTests} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
   const others = tests.length - selected.length;
   return long === false && others > 0
-    ? `"npm run test:long" runs ${String(others)} more.\n${counts}`
+    ? `"npm run test:long" runs ${others} more.\n${counts}`
     : counts;
 }

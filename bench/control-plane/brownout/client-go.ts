@@ -13,9 +13,9 @@ export async function startClientGo(
     arguments: [
       `--kubeconfig=${kubeconfig}`,
       `--namespace=${namespace}`,
-      `--leases=${String(size)}`,
-      `--candidates=${String(size * (1 + standbys))}`,
-      `--ramp-up=${String(RENEWAL_INTERVAL_MS)}ms`,
+      `--leases=${size}`,
+      `--candidates=${size * (1 + standbys)}`,
+      `--ramp-up=${RENEWAL_INTERVAL_MS}ms`,
     ],
   });
   stack.defer(() => fleet.end());

@@ -22,7 +22,7 @@ export function figuresOf(
     {
       name: 'bystanderFailed',
       value: bystander.filter(({ isServed }) => !isServed).length,
-      meaning: `of ${String(bystander.length)} requests after the fault; median ${median(times).toFixed(2)} s, slowest ${Math.max(...times).toFixed(1)} s; the last one ${bystander.at(-1)?.isServed ? 'was served' : 'failed'}`,
+      meaning: `of ${bystander.length} requests after the fault; median ${median(times).toFixed(2)} s, slowest ${Math.max(...times).toFixed(1)} s; the last one ${bystander.at(-1)?.isServed ? 'was served' : 'failed'}`,
     },
     {
       name: 'cores',
@@ -54,18 +54,18 @@ function groupFigures(
       atMost: maxMs / 1_000,
       meaning: Number.isFinite(recoveryMs)
         ? 'seconds until all work again'
-        : `not in ${String(timeoutMs / 1_000)} s; ${String(working)} of ${String(size)} work`,
+        : `not in ${timeoutMs / 1_000} s; ${working} of ${size} work`,
     },
     {
       name: 'connections',
       value: sum(group.connections),
-      meaning: `attempts of ${String(group.connections.length)} clients since the fault began`,
+      meaning: `attempts of ${group.connections.length} clients since the fault began`,
     },
     {
       name: 'connectionsInFault',
       value: Math.max(...faultConnections),
       atMost: hasConnectionLimit ? MAX_CONNECTIONS_IN_STALL : undefined,
-      meaning: `the most of one client; median ${String(median(faultConnections))}, fewest ${String(Math.min(...faultConnections))}`,
+      meaning: `the most of one client; median ${median(faultConnections)}, fewest ${Math.min(...faultConnections)}`,
     },
     {
       name: 'lost',

@@ -94,7 +94,7 @@ serve({
     const count = size * (1 + standbys);
     const starts = Array.from({ length: count }, (_, index) => {
       const client = {
-        lease: `lease-${String(index % size)}`,
+        lease: `lease-${index % size}`,
         runOptions: options.hasSignal ? { signal: new AbortController().signal } : {},
         connections: 0,
         isWorking: () => false,
@@ -102,7 +102,7 @@ serve({
       clients.push(client);
       return current.run(client, async () => {
         await sleep((index * RENEWAL_INTERVAL_MS) / count);
-        const leasehold = await connect({ ...settings, identity: `client-${String(index)}` });
+        const leasehold = await connect({ ...settings, identity: `client-${index}` });
         void repeat(() => WORKLOADS[workload](leasehold, client));
       });
     });

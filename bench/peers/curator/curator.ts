@@ -41,7 +41,7 @@ export class Curator implements AsyncDisposable {
 
   async driver(): Promise<Driver> {
     const program = join(import.meta.dirname, 'Driver.java');
-    const address = `127.0.0.1:${String(this.#server.port)}`;
+    const address = `127.0.0.1:${this.#server.port}`;
     const args = ['--source', '25', '-cp', this.#classPath, program, address];
     return new CuratorDriver(await SupervisedProcess.start({ command: 'java', arguments: args }));
   }
@@ -86,7 +86,7 @@ class CuratorDriver implements Driver {
     const id = this.#calls;
     const { result, error } = await new Promise<DriverResponse>((resolve) => {
       this.#waiting.set(id, resolve);
-      this.#process.child.stdin?.write(`${String(id)} ${action} ${what.join(' ')}\n`);
+      this.#process.child.stdin?.write(`${id} ${action} ${what.join(' ')}\n`);
     });
     if (result === undefined)
       throw new Error(`${action} ${what.join(' ')}: ${error ?? 'no answer'}`);

@@ -85,7 +85,7 @@ async function nest(): Promise<Protect> {
 }
 
 async function body({ signal, fence = 0n }: Protection): Promise<void> {
-  console.log(`started ${String(process.pid)} ${String(fence)}`);
+  console.log(`started ${process.pid} ${fence}`);
   if (work === 'return') return;
   if (work === 'fail') throw new Error('the password is hunter2');
   if (work === 'nest') await protect(body);

@@ -68,7 +68,7 @@ export class ContendedLock {
   }
 
   async #addPod(node: LocalNode): Promise<string> {
-    const name = `${this.name}-${String(this.#pods.length)}`;
+    const name = `${this.name}-${this.#pods.length}`;
     this.#pods.push(name);
     await writeFile(join(this.#records, name), '');
     const options = { name, lock: this.name, node: node.name, records: this.#records };

@@ -77,7 +77,7 @@ export function holderPod(
     '/records': records,
     ...kind.mounts,
     ...(kind.dist === undefined ? {} : { [DIST]: kind.dist }),
-  }).map(([mountPath, path], index) => ({ name: `v${String(index)}`, mountPath, path }));
+  }).map(([mountPath, path], index) => ({ name: `v${index}`, mountPath, path }));
   const fence = { fieldRef: { fieldPath: `metadata.annotations['${FENCE_ANNOTATION}']` } };
   const main = {
     name: 'main',

@@ -135,7 +135,7 @@ function servedLocks(
       const { snapshot, locks } = await snapshotOf(cluster, server, reported);
       const missing = PARTITIONS - partitions.length;
       const partitionsText = (count: number): string =>
-        `${serverText}: ${String(count)} of its ${String(PARTITIONS)} partitions`;
+        `${serverText}: ${count} of its ${PARTITIONS} partitions`;
       return {
         snapshot,
         facts: locks,
@@ -146,7 +146,7 @@ function servedLocks(
         end() {
           if (locks.length < total && max !== Infinity) {
             printMessage(
-              `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
+              `these are the first ${locks.length} of ${total} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
             );
           }
           if (recovering.length > 0) {

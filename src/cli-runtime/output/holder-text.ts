@@ -13,13 +13,13 @@ export function holdersText(view: LockView): string {
   const { mode, permits, holders, unreadableHolders, holding = holders.length } = view;
   if (permits) {
     const { held, limit, resized } = permits;
-    return `${String(held)} of ${counted(limit, 'permit')}${resized ? ' (resized)' : ''}`;
+    return `${held} of ${counted(limit, 'permit')}${resized ? ' (resized)' : ''}`;
   }
   const [first, ...others] = holders.map((holder) => ownerText(holder, view.namespace));
   if (first === undefined) return unreadableHolders.length > 0 ? '?' : '-';
   if (isGroup({ holders })) return counted(holders.length, 'member');
   if (mode === 'shared') return counted(holding, 'reader');
-  return others.length === 0 ? first : `${first} +${String(others.length)}`;
+  return others.length === 0 ? first : `${first} +${others.length}`;
 }
 
 /**
@@ -33,8 +33,8 @@ export function configuredText(
   numbers: readonly (number | null | undefined)[],
 ): string {
   const others = [...new Set(numbers.flatMap((one) => one ?? []))].filter((one) => one !== stated);
-  if (others.length === 0) return `its programs are configured with ${String(stated)}`;
-  return `the resize applies to programs configured with ${String(stated)}, and others are configured with ${others.toSorted((a, b) => a - b).join(' or ')}`;
+  if (others.length === 0) return `its programs are configured with ${stated}`;
+  return `the resize applies to programs configured with ${stated}, and others are configured with ${others.toSorted((a, b) => a - b).join(' or ')}`;
 }
 
 /** Names the Pod, the reservation's owner or the session of a holder or waiter. */

@@ -39,7 +39,7 @@ const EXPIRED: RepairOutcome = {
   isDone: false,
   isExpired: true,
   said: [
-    `This confirmation has changed nothing, because a dialog expires after ${String(DIALOG_TIMEOUT_MS / 60_000)} minutes. Review the current state, and confirm again.`,
+    `This confirmation has changed nothing, because a dialog expires after ${DIALOG_TIMEOUT_MS / 60_000} minutes. Review the current state, and confirm again.`,
   ],
 };
 

@@ -28,7 +28,7 @@ export async function endReservation(run: RepairRun, action: Action): Promise<nu
     ['owner', owner],
     ['purpose', storedReservation(shown.session)?.reason ?? 'none'],
     ['since', since === undefined ? 'unknown' : new Date(since).toISOString()],
-    ['queue', `${String(record.queue.length)} waiting`],
+    ['queue', `${record.queue.length} waiting`],
   ]);
   run.paragraph(
     `Make sure that ${owner} has finished. The owner is not notified, and any work that still runs overlaps with the next holder. Only the fencing token then protects your data.`,

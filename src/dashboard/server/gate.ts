@@ -20,7 +20,7 @@ export class AuthGate {
   }
 
   get address(): string {
-    return `http://127.0.0.1:${String(this.#port)}/?key=${this.#secret}`;
+    return `http://127.0.0.1:${this.#port}/?key=${this.#secret}`;
   }
 
   cookie(headers: IncomingHttpHeaders): string {

@@ -89,7 +89,7 @@ function heldLong(view: LockView, entry: HolderView): Omit<Presentation, 'state'
   const holder = holderOf(entry);
   const heldBy = (who: string) => ({
     since: parseTimestamp(entry.since),
-    sentence: `Held by ${who}. ${String(waiting)} waiting.`,
+    sentence: `Held by ${who}. ${waiting} waiting.`,
   });
   switch (holder.kind) {
     case 'process': {

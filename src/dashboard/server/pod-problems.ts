@@ -43,7 +43,7 @@ function problemOf(
   const waiting = lock ? waitingCount(lock, snapshot) : 0;
   const affected = [
     ...(others.length > 0 ? [`The same applies to ${listed(others, 2)}.`] : []),
-    ...(waiting > 0 ? [`${String(waiting)} waiting.`] : []),
+    ...(waiting > 0 ? [`${waiting} waiting.`] : []),
   ];
   const action = actionOf(found);
   return {

@@ -204,7 +204,7 @@ function lockCells(view: LockView): Cells {
 /** Returns the name of the only holder, or a summary of several holders. */
 function holderSummary(view: LockView): string {
   const { permits, holders, mode, paused } = view;
-  if (permits && !paused) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
+  if (permits && !paused) return `${permits.held} of ${counted(permits.limit, 'permit')}`;
   const [first, ...others] = holders;
   if (!first) return '';
   if (isGroup(view)) return counted(holders.length, 'member');
@@ -212,7 +212,7 @@ function holderSummary(view: LockView): string {
   const holder = holderOf(first);
   return (
     (holder.kind === 'reservation' ? reservedByText(holder) : nameInLock(first, view.namespace)) +
-    (others.length === 0 ? '' : ` and ${String(others.length)} more`)
+    (others.length === 0 ? '' : ` and ${others.length} more`)
   );
 }
 
@@ -261,7 +261,7 @@ function serverCells(view: LockServerView, expected: number | null): Cells {
     who:
       expected === null
         ? counted(liveCount, 'server')
-        : `${String(liveCount)} of ${counted(expected, 'server')}`,
+        : `${liveCount} of ${counted(expected, 'server')}`,
     searchTerms: view.servers.map(({ session, pod, address }) => [session, pod, address]).join(' '),
   };
 }
@@ -271,7 +271,7 @@ function processCells({ state, process, pod, holds, waitsFor, started }: Session
   return {
     state: WORDS[state] ?? state,
     ...(state === 'blank' && { tone: 'quiet' }),
-    who: waitsFor.length === 0 ? locks : `${locks}, waits for ${String(waitsFor.length)}`,
+    who: waitsFor.length === 0 ? locks : `${locks}, waits for ${waitsFor.length}`,
     since: parseTimestamp(started),
     searchTerms: [process, pod].join(' '),
   };
@@ -314,7 +314,7 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
   const { group = '' } = shardOf(name) ?? {};
   const holders = views.flatMap((view) => view.holders);
   const owners = new Set(holders.map(processName));
-  const processes = owners.size === 1 ? '1 process' : `${String(owners.size)} processes`;
+  const processes = owners.size === 1 ? '1 process' : `${owners.size} processes`;
   return rowWith(
     { kind: 'shards', namespace, name: group, lease: leaseName(group).lease },
     {

@@ -444,10 +444,9 @@ export function nameInLock(party: HolderFields, namespace: string): string {
 }
 
 export function permitsInUse({ held, limit }: { held: number; limit: number }): string {
-  if (held > limit)
-    return `${String(held)} permits are in use, ${String(held - limit)} over the limit of ${String(limit)}`;
+  if (held > limit) return `${held} permits are in use, ${held - limit} over the limit of ${limit}`;
   const verb = held === 1 || limit === 1 ? 'is' : 'are';
-  return `${String(held)} of ${counted(limit, 'permit')} ${verb} in use`;
+  return `${held} of ${counted(limit, 'permit')} ${verb} in use`;
 }
 
 /** Such as `8 unfinished ticks`. Undefined if the job has none. */

@@ -164,7 +164,7 @@ function ProblemLine({ problem, isFrozen }: { problem: Problem; isFrozen: boolea
   useLayoutEffect(() => {
     if (!line.current) return;
     const { height } = line.current.getBoundingClientRect();
-    line.current.style.minHeight = isFrozen ? `${String(height)}px` : '';
+    line.current.style.minHeight = isFrozen ? `${height}px` : '';
   });
   return (
     <li ref={line}>

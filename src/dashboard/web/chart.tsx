@@ -23,7 +23,7 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
     <figure class="chart" aria-label="Holders and waiters over time">
       <div class="plot">
         {ticks.map(({ at, left }) => (
-          <span key={at} class="gridline" style={{ left: `${String(left)}%` }} />
+          <span key={at} class="gridline" style={{ left: `${left}%` }} />
         ))}
         {lanes.map((lane) => (
           <LaneRow key={lane.who} lane={lane} />
@@ -36,7 +36,7 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
             <time
               key={at}
               class={Math.floor(at / step) % 2 === 0 ? '' : 'minor'}
-              style={{ left: `${String(left)}%` }}
+              style={{ left: `${left}%` }}
             >
               {tickText(at, step)}
             </time>
@@ -71,7 +71,7 @@ function LaneRow({ lane: { who, bars } }: { lane: Lane }) {
           <span
             key={index}
             class={`bar ${bar.kind}`}
-            style={{ left: `${String(bar.left)}%`, width: `${String(bar.width)}%` }}
+            style={{ left: `${bar.left}%`, width: `${bar.width}%` }}
             // Format the tooltip only on hover, because the chart is rendered every second.
             onPointerEnter={({ currentTarget }) => (currentTarget.title = tooltipOf(bar))}
           />

@@ -91,7 +91,7 @@ export function useScrollAnchor(isOver: boolean, element: () => HTMLElement | nu
       const now = position();
       const before = scrollY;
       // Make the page tall enough to scroll, even if its content fits in the window.
-      style.minHeight = `calc(100vh + ${String(Math.ceil(before + now - last))}px)`;
+      style.minHeight = `calc(100vh + ${Math.ceil(before + now - last)}px)`;
       scrollBy(0, now - last);
       const remainder = now - last - (scrollY - before);
       // Browsers scroll by whole pixels, so add the fractional remainder to the next scroll. Discard a remainder of one

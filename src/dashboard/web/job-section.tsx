@@ -200,7 +200,7 @@ function Run({ run }: { run: LastRunView }) {
     : triggered
       ? 'triggered by hand'
       : isLate && `due ${tick}`;
-  const notes = [origin, tryNumber > 1 && `try ${String(tryNumber)}`];
+  const notes = [origin, tryNumber > 1 && `try ${tryNumber}`];
   return (
     <li>
       <time>{clockText(parseTimestamp(began) ?? 0, now.value)}</time>

@@ -218,7 +218,7 @@ function Table({ isNear }: { isNear: boolean }) {
             ref={list}
             role="rowgroup"
             class="rows"
-            style={{ height: `${String(order.length * height)}px` }}
+            style={{ height: `${order.length * height}px` }}
             onKeyDown={moveFocus}
           >
             {shown.map((row, index) => (
@@ -279,7 +279,7 @@ function moveFocus(event: KeyboardEvent): void {
 
 /** Returns false if that row is not rendered. */
 function focusRow(rowGroup: HTMLElement, index: number): boolean {
-  const row = rowGroup.querySelector(`[aria-rowindex="${String(index)}"]`);
+  const row = rowGroup.querySelector(`[aria-rowindex="${index}"]`);
   if (!row) return false;
   row.querySelector('a')?.focus({ preventScroll: true });
   row.scrollIntoView({ block: 'nearest' });
@@ -298,7 +298,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
   const { name, kind, namespace, who, note, since, waiting, nextRun, command } = row;
   const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
-    <div role="row" aria-rowindex={index + FIRST_ROW_INDEX} style={{ top: `${String(top)}px` }}>
+    <div role="row" aria-rowindex={index + FIRST_ROW_INDEX} style={{ top: `${top}px` }}>
       <span role="cell" class="is">
         <State tone={tone}>{state}</State>
       </span>

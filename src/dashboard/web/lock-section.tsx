@@ -39,7 +39,7 @@ export function LockSection({
   const numbers = [...holders, ...view.queue].map(({ statedPermits }) => statedPermits);
   return (
     <>
-      <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
+      <Section title={holding > 1 ? `${holding} holders` : 'Holder'}>
         {paused && <p>Nobody can acquire the lock until it is resumed.</p>}
         {permits && !paused && (
           <p>

@@ -74,7 +74,7 @@ function RecentEvents({ events }: { events: readonly PanelEvent[] }) {
       {events.length === 0 && <p class="calm">Nothing yet.</p>}
       <ol>
         {events.map(({ at, tone, text }) => (
-          <li key={`${String(at)} ${text}`}>
+          <li key={`${at} ${text}`}>
             <Age since={at} />
             <span class={`state ${tone}`}>
               <span>{printable(text)}</span>

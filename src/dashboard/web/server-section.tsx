@@ -27,7 +27,7 @@ export function ServerSection({
       <Section title="Servers">
         <Facts
           facts={[
-            ['running', expected === null ? null : `${String(liveCount)} of ${String(expected)}`],
+            ['running', expected === null ? null : `${liveCount} of ${expected}`],
             ['does not start', stuck && `${stuck.pod}: ${stuck.why}`],
             [
               'last termination',
@@ -37,7 +37,7 @@ export function ServerSection({
                 </>
               ),
             ],
-            ['partitions served', `${String(served)} of ${String(parts)}`],
+            ['partitions served', `${served} of ${parts}`],
           ]}
         />
         <Table
@@ -95,7 +95,7 @@ function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerVi
             <a href={hashOf(row)}>{printable(row.name)}</a>,
             printable(row.who),
             <Age since={row.since} />,
-            row.waiting > 0 && `${String(row.waiting)} waiting`,
+            row.waiting > 0 && `${row.waiting} waiting`,
           ],
         }))}
       />

@@ -46,7 +46,7 @@ const MAX_NAMES = 5;
 export function SubjectPage({ shown }: { shown: SubjectId }) {
   const [page, setPage] = useState<Page>();
   const { from, search } = queueQuery.value;
-  const queueKey = `${String(from)} ${search}`;
+  const queueKey = `${from} ${search}`;
   // The leading space keeps a search for `..` from being a relative path.
   const readPage = (): Promise<Page> =>
     requestForSubject<Page>('pages', shown, String(from), ` ${search}`);
@@ -55,7 +55,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   const error = useRequest(
     readPage,
     setPage,
-    `${String(revision.value)} ${queueKey} ${reported?.sentence ?? ''}`,
+    `${revision.value} ${queueKey} ${reported?.sentence ?? ''}`,
     PAGE_POLL_INTERVAL_MS,
   );
   useEffect(() => {

@@ -59,5 +59,5 @@ export function waitingText({ queue, beyondQueue }: ObservedLock): string {
   const waiting = queue.filter(mayBeAlive).length + beyondQueue;
   return waiting === 0
     ? 'nobody is waiting'
-    : `${String(waiting)} ${waiting === 1 ? 'waiter is' : 'waiters are'} queued`;
+    : `${waiting} ${waiting === 1 ? 'waiter is' : 'waiters are'} queued`;
 }

@@ -96,7 +96,7 @@ function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProbl
   return {
     kind: 'too-few-permits',
     entry,
-    cause: `lock ${name} has too few permits (${String(limitOf(entry, resized))}): its next waiter ${ownerName(entry, lock)} needs ${String(entry.weight)}`,
+    cause: `lock ${name} has too few permits (${limitOf(entry, resized)}): its next waiter ${ownerName(entry, lock)} needs ${entry.weight}`,
     remedy: [
       {
         text: 'to raise the number of permits',
@@ -129,7 +129,7 @@ function lowerLimit(
   return {
     kind: 'lower-limit',
     entry,
-    cause: `lock ${name} is limited to ${counted(lowest, 'permit')} by its ${isHolder ? 'holder' : 'next waiter'} ${who}, although others allow ${String(highest)}, and ${waitingText(lock)}`,
+    cause: `lock ${name} is limited to ${counted(lowest, 'permit')} by its ${isHolder ? 'holder' : 'next waiter'} ${who}, although others allow ${highest}, and ${waitingText(lock)}`,
     remedy: [
       { text: `the limit ends when ${who} has left, so no action is needed during a rollout` },
       ...(mayResize ? [override] : []),

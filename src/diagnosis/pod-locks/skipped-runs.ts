@@ -106,8 +106,8 @@ export function skippedRuns(
   const isProven = skips.length >= MIN_SKIPS;
   if (!isProven && !hasMissingRuns(cronJob, history, ranAt)) return undefined;
   const symptom = isProven
-    ? `was skipped at least ${String(skips.length)} times in a row`
-    : `has no Job for its last ${String(MIN_SKIPS)} scheduled times. They were probably skipped`;
+    ? `was skipped at least ${skips.length} times in a row`
+    : `has no Job for its last ${MIN_SKIPS} scheduled times. They were probably skipped`;
   const last = skips.at(-1);
   return {
     kind: 'runs-skipped',

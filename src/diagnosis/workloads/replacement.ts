@@ -15,7 +15,7 @@ export function* replacementProblems(
   const canRunTogether = mode === 'shared' || of > 1 || untilReady;
   const neededSeconds = Number(spec.terminationGracePeriodSeconds) + HANDOVER_SECONDS;
   if (canRunTogether || maxWaitSeconds + MAX_WAIT_MARGIN_MS / 1_000 >= neededSeconds) return;
-  const line = `${MAX_WAIT_ANNOTATION}: ${String(neededSeconds)}s`;
+  const line = `${MAX_WAIT_ANNOTATION}: ${neededSeconds}s`;
   yield {
     kind: 'replace-timeout',
     severity: 'warning',

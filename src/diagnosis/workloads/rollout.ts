@@ -66,7 +66,7 @@ function remedyOf(kind: WorkloadKind, maxHolders: number): Remedy {
   const onDelete = setLine('updateStrategy: { type: OnDelete, rollingUpdate: null }', 'spec');
   return [
     // With OrderedReady, the controller does not scale down while a lower ordinal waits for the lock.
-    { text: `${setLine(`replicas: ${String(maxHolders)}`, 'spec')}, then delete any surplus Pod` },
+    { text: `${setLine(`replicas: ${maxHolders}`, 'spec')}, then delete any surplus Pod` },
     { text: `or delete old Pods yourself, and ${onDelete}` },
   ];
 }

@@ -16,7 +16,7 @@ import {
 
 /** The maximum size of a kubeconfig, both as a file and with its aliases expanded. */
 export const MAX_BYTES = 10 * 2 ** 20;
-const MAX_SIZE_TEXT = `${String(MAX_BYTES / 2 ** 20)} MiB`;
+const MAX_SIZE_TEXT = `${MAX_BYTES / 2 ** 20} MiB`;
 
 /** A YAML number or boolean, together with its original text. */
 export class Unquoted {
@@ -82,7 +82,7 @@ function firstDocument(yaml: string): unknown {
   } catch (error) {
     const [reason, line] =
       error instanceof YAMLException ? [error.reason, error.mark?.line] : [String(error)];
-    const place = line === undefined ? '' : ` in line ${String(line + 1)}`;
+    const place = line === undefined ? '' : ` in line ${line + 1}`;
     throw new Error(`is not YAML: ${reason}${place}`, { cause: undefined });
   }
 }

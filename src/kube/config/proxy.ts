@@ -143,7 +143,7 @@ function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
  */
 async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
   const onTimeout = (): void =>
-    void socket.destroy(new Error(`no response within ${String(TUNNEL_TIMEOUT_MS / 1_000)} s`));
+    void socket.destroy(new Error(`no response within ${TUNNEL_TIMEOUT_MS / 1_000} s`));
   socket.setTimeout(TUNNEL_TIMEOUT_MS, onTimeout);
   const broken = new Promise<never>((_, reject) => {
     socket.on('error', reject);
@@ -165,7 +165,7 @@ async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined
 }
 
 async function openByHttp(socket: Socket, proxy: URL, { host, port }: Target): Promise<void> {
-  const path = `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
+  const path = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
   const headers = { host: path, connection: 'keep-alive', ...authorizationFor(proxy) };
   const createConnection = (): Socket => socket;
   const request = builtins.http.request({ method: 'CONNECT', path, headers, createConnection });

@@ -195,7 +195,7 @@ export class CollectionWatch<Item> {
   #handleEvent(event: WatchEvent): CollectionEnding | undefined {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();
-      const error = new Error(`the watch ended with ${String(code)}: ${message}`);
+      const error = new Error(`the watch ended with ${code}: ${message}`);
       const failure = { ...noResponse(error), ...(code >= 500 && { status: code }) };
       return { missed: true, failure: code === GONE ? undefined : failure };
     }

@@ -19,7 +19,7 @@ export class WatchError extends Error {
   readonly code: number;
 
   constructor({ code, message }: { readonly code: number; readonly message: string }) {
-    super(`the watch ended with ${String(code)}: ${message}`);
+    super(`the watch ended with ${code}: ${message}`);
     this.code = code;
   }
 }

@@ -4,7 +4,7 @@ const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
 export class ResponseTooLargeError extends Error {
   constructor(maxBytes: number) {
-    super(`the response is too large, over ${String(maxBytes / 1024 / 1024)} MiB`);
+    super(`the response is too large, over ${maxBytes / 1024 / 1024} MiB`);
   }
 }
 

@@ -77,7 +77,7 @@ export function parseResponse<T>(
     sent: true,
     status,
     ...(status === 500 && !isStatus ? { text: bytes.toString('utf8', 0, MAX_TEXT_BYTES) } : {}),
-    error: new Error(`HTTP ${String(status)}, ${what}`),
+    error: new Error(`HTTP ${status}, ${what}`),
     retryAfter,
   };
 }

@@ -80,7 +80,7 @@ export class LockAttempt extends ProcessHold {
 
   /** Identifies this attempt in emitted events. It consists of the suffix of the session's name and a counter. */
   get id(): string {
-    return `${this.#partition.service.suffix}.${String(this.number)}`;
+    return `${this.#partition.service.suffix}.${this.number}`;
   }
 
   get hold(): Hold | undefined {

@@ -34,7 +34,7 @@ export function parseAddress(
 }
 
 export function formatAddress({ host, port }: Address): string {
-  return `${builtins.net.isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
+  return `${builtins.net.isIPv6(host) ? `[${host}]` : host}:${port}`;
 }
 
 /** Whether the text is a hostname or an IPv4 address. If its last label is numeric, it must be a valid IPv4 address. */

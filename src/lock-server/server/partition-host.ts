@@ -189,8 +189,7 @@ export class LockServerHost implements ConnectionOwner {
   #exceededLimit(): string | undefined {
     const { limits, memory } = this.#options;
     const { size } = this.#connections;
-    if (size > limits.connections)
-      return `the server has ${String(limits.connections)} connections`;
+    if (size > limits.connections) return `the server has ${limits.connections} connections`;
     return memory?.fitsConnections(size, this.served.entryBytes()) === false
       ? 'connections and locks use 100% of the memory budget of the server'
       : undefined;
@@ -208,7 +207,7 @@ export class LockServerHost implements ConnectionOwner {
     connection.hasSentHi = true;
     if (protocol !== PROTOCOL) {
       connection.reject(
-        `the server speaks version ${String(PROTOCOL)} of the protocol, the client ${String(protocol)}`,
+        `the server speaks version ${PROTOCOL} of the protocol, the client ${protocol}`,
       );
       return;
     }

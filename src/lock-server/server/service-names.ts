@@ -24,8 +24,7 @@ const MEMBERS = '.members';
  */
 export function serviceNames(name: string): ServiceNames {
   const service = `${leaseName(name).lease}.server`;
-  const partition = (number: number): string =>
-    leaseName(`${service}.partition-${String(number)}`).lease;
+  const partition = (number: number): string => leaseName(`${service}.partition-${number}`).lease;
   partition(99);
   return { service: leaseName(service).lease, shards: service, partition };
 }

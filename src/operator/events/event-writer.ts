@@ -259,7 +259,7 @@ function seconds(milliseconds: number): string {
 function causeOf(proof: ContainerEnd | NodeShutdown): string {
   if ('node' in proof) return `node ${proof.node} of Pod ${proof.pod} is out of service`;
   const { pod, container, reason, exitCode, finishedAt } = proof;
-  const how = [reason, exitCode === undefined ? '' : `exit code ${String(exitCode)}`];
+  const how = [reason, exitCode === undefined ? '' : `exit code ${exitCode}`];
   const detail = how.filter((part) => part !== '').join(', ');
   const when = new Date(finishedAt).toISOString();
   return `container ${container} of Pod ${pod} ended at ${when}${detail === '' ? '' : ` (${detail})`}`;

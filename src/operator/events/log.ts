@@ -41,7 +41,7 @@ const CLOCK_SKEW_TEXTS: Readonly<Record<Doubt, string>> = {
 function doubtText(why: Doubt, { exitCode }: ContainerEnd): string {
   const skew = `the clocks of its holder's node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
   if (why !== 'end' || exitCode !== AMBIGUOUS_EXIT_CODE) return skew;
-  return `${skew}, or the holder still runs despite exit code ${String(exitCode)}: if the renewals continue, stop that process on its node`;
+  return `${skew}, or the holder still runs despite exit code ${exitCode}: if the renewals continue, stop that process on its node`;
 }
 
 function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed' }>): void {

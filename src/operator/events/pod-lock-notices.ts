@@ -31,7 +31,7 @@ export function podLockNotices(report: Report): { subject: EventSubject; notice:
   if (report.type === 'job-notice') return about(report.job, report.notice, 'Job');
   if (report.type === 'pod-ungated') {
     const { pod, lock, waitedMs, fence } = report;
-    const message = `acquired lock ${lock} after a wait of ${spanText(waitedMs)}, with fencing token ${String(fence)}`;
+    const message = `acquired lock ${lock} after a wait of ${spanText(waitedMs)}, with fencing token ${fence}`;
     const notice = { type: 'Normal', reason: 'LockAcquired', message } as const;
     // Otherwise the last Event of a running Job would say that it waits.
     const ofJob = pod.ownerJob ? about({ ...pod, ...pod.ownerJob }, notice, 'Job') : [];

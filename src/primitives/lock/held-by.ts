@@ -52,7 +52,7 @@ export function describeTooFewPermits(
     : holderName(holderOfEntry(next), 'message');
   const wanted = String(next.weight);
   return suggesting(
-    `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${String(limit)}; end that call, or run`,
+    `its first waiter, ${who}, needs ${wanted} permits, but it was resized to ${limit}; end that call, or run`,
     resizeCommand(name.lease, context.api.namespace, next.weight, next),
   );
 }
@@ -69,8 +69,7 @@ export function describeHolders(
   const { holders, queue, resized } = record;
   const { context, name, view } = target;
   // A waiter far back receives no events, so the holder that it knows has probably released the lock.
-  if (view.isFiltered && !view.synced)
-    return { text: `busy, with about ${String(queue.length)} waiters` };
+  if (view.isFiltered && !view.synced) return { text: `busy, with about ${queue.length} waiters` };
   const { deaths, sessions, deps } = context;
   const silent = holders.find((entry) => deaths.seemsDead(entry));
   const shown = silent ?? oldestOf(holders);
@@ -82,7 +81,7 @@ export function describeHolders(
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : holderName(holder, 'message');
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
-  const others = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
+  const others = holders.length > 1 ? `, and by ${holders.length - 1} more` : '';
   const more = others + lowerLimitClause(record, target);
   switch (holder.kind) {
     case 'reservation':
@@ -91,7 +90,7 @@ export function describeHolders(
     case 'pod': {
       if (!silent) return { text: `held by ${who}${span}${more}` };
       const takeover = isWaiting
-        ? `unless it renews, it loses the lock in ${String(Math.ceil(deaths.freeInMs(silent) / 1_000))} s`
+        ? `unless it renews, it loses the lock in ${Math.ceil(deaths.freeInMs(silent) / 1_000)} s`
         : `taking over needs a wait of more than ${spanText(silent.ttl * 1_000 + lockDelayOf(silent))}`;
       const text = `held by ${who}, which seems dead,${span}${more}; ${takeover}`;
       if (!namesRelease || holder.kind !== 'process') return { text };
@@ -118,7 +117,7 @@ function lowerLimitClause(
     return `; ${who}${role} limits it to ${counted(lowest, 'permit')}`;
   }
   return holders.every((holder) => limitOf(holder, resized) > own)
-    ? `; this call limits it to ${counted(own, 'permit')}, with ${String(weightOf(holders))} in use`
+    ? `; this call limits it to ${counted(own, 'permit')}, with ${weightOf(holders)} in use`
     : '';
 }
 

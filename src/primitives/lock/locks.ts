@@ -38,7 +38,7 @@ export class Locks {
     together?: readonly LeaseName[],
   ): Lock {
     const name = leaseName(original);
-    const where = `${String(this.#number)} ${name.lease}`;
+    const where = `${this.#number} ${name.lease}`;
     return new Lock(name.original, spec.mode, this.#backend(name, spec, together), where);
   }
 
@@ -131,7 +131,7 @@ export class Locks {
   #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
     const { mode, of = 1, lockDelay = 0, more = '' } = spec;
     // The key includes the fields of the entry, because callers that differ in them cannot share one.
-    const key = `${mode} ${String(of)} ${String(lockDelay)} ${more} ${name.lease}`;
+    const key = `${mode} ${of} ${lockDelay} ${more} ${name.lease}`;
     return () => {
       const known = this.#cohorts.get(key);
       if (known) return known;

@@ -321,7 +321,7 @@ async function statedIn(
   }
   const [only, another] = living;
   if (only && !another) return only.of;
-  const descriptions = living.map(({ of, entry }) => `${String(of)} (${entry.session})`);
+  const descriptions = living.map(({ of, entry }) => `${of} (${entry.session})`);
   const known = descriptions.length > 0 ? descriptions : [...numbers.keys()].map(String);
   throw invalid(
     `the programs of semaphore ${name} are configured with different numbers of permits, ${known.join(' and ')}: choose one of them (--stated)`,
@@ -345,6 +345,6 @@ function entriesOf({ holders, queue }: LockRecord): Entry[] {
 
 function outOfRange(what: string, min: number, value: number): LeaseholdError {
   return invalid(
-    `${what} has to be a whole number from ${String(min)} to 1,000,000: it is ${numberText(value)}`,
+    `${what} has to be a whole number from ${min} to 1,000,000: it is ${numberText(value)}`,
   );
 }

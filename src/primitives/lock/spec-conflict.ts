@@ -75,6 +75,6 @@ function describeSpec(
 ): string {
   if (mode !== 'permit') return 'a lock';
   const limit = limitFor(of, resizeOf(record));
-  const note = limit === of ? '' : ` (resized to ${String(limit)})`;
+  const note = limit === of ? '' : ` (resized to ${limit})`;
   return `a semaphore of ${String(of)} permits${note}`;
 }

@@ -164,15 +164,13 @@ export class Shards {
 
 /** The name of the lock of one shard. */
 function shardName(name: string, shard: number): string {
-  return `${name}.shard-${String(shard)}`;
+  return `${name}.shard-${shard}`;
 }
 
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
 function checkCount(count: number): void {
   if (Number.isSafeInteger(count) && count >= 1 && count <= MAX_SHARDS) return;
-  throw invalid(
-    `the shard count must be from 1 to ${String(MAX_SHARDS)}, not ${numberText(count)}`,
-  );
+  throw invalid(`the shard count must be from 1 to ${MAX_SHARDS}, not ${numberText(count)}`);
 }
 
 /** All shards of one process in one namespace. */
@@ -211,7 +209,7 @@ export class AllShards {
     }
     if (shards.count === count) return shards;
     throw invalid(
-      `this process has already declared shard set ${name} with ${String(shards.count)} shards: pass the same count in every call, not ${String(count)}`,
+      `this process has already declared shard set ${name} with ${shards.count} shards: pass the same count in every call, not ${count}`,
     );
   }
 

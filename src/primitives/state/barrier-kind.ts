@@ -100,10 +100,7 @@ export function barrierKind(
       // placeholder entry for each party. That is enough to recompute the result of an operation, because the result
       // does not depend on the content of the entries.
       const size = whole(texts[6]) ?? 0;
-      const placeholders = Array.from(
-        { length: size },
-        (_, index) => [`#${String(index)}`, ''] as const,
-      );
+      const placeholders = Array.from({ length: size }, (_, index) => [`#${index}`, ''] as const);
       return barrierOf(texts, new Map(placeholders));
     },
   };
@@ -138,7 +135,7 @@ function arrive(
   if (state.parties !== parties) {
     throw new LeaseholdError(
       'STATE_DISAGREES',
-      `barrier ${name} has ${String(state.parties)} parties, but this program declares ${String(parties)}: use the same number everywhere, or start again with reset()`,
+      `barrier ${name} has ${state.parties} parties, but this program declares ${parties}: use the same number everywhere, or start again with reset()`,
     );
   }
   if (state.isBroken) throw brokenBarrier(name);

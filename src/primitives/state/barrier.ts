@@ -85,7 +85,7 @@ export class Barrier {
    */
   async reset(options: WaitOptions = {}): Promise<void> {
     const { random } = this.#context.deps;
-    const era = `reset-${String(Math.floor(random() * 2 ** 48))}`;
+    const era = `reset-${Math.floor(random() * 2 ** 48)}`;
     await this.#cell().change({ do: 'reset', era }, options);
   }
 

@@ -26,7 +26,7 @@ export const COUNTER: StateKind<number, CounterOperation, CounterResult> = {
       const sum = value + operation.n;
       if (Number.isSafeInteger(sum)) return { state: sum, result: sum };
       throw invalid(
-        `the sum of ${String(value)} and ${String(operation.n)} is out of range: a counter holds a whole number up to 2^53 - 1 in size; nothing was added`,
+        `the sum of ${value} and ${operation.n} is out of range: a counter holds a whole number up to 2^53 - 1 in size; nothing was added`,
       );
     }
     const isExpected = value === operation.expected;

@@ -162,7 +162,7 @@ function checkAgreed(name: string, stated: number, { count }: LatchState): void 
   if (count === stated) return;
   throw new LeaseholdError(
     'STATE_DISAGREES',
-    `latch ${name} is counted down from ${String(count)}, but this program declares ${String(stated)}: use the same count everywhere, or start again with reset()`,
+    `latch ${name} is counted down from ${count}, but this program declares ${stated}: use the same count everywhere, or start again with reset()`,
   );
 }
 

@@ -34,7 +34,7 @@ export class Cancellation {
 
   /** Returns the name and PID of each handler. Omits the arguments, because they may contain secrets. */
   handlerNames(): string[] {
-    return this.handlers().map(({ id }) => `${programOf(id)} (PID ${String(id)})`);
+    return this.handlers().map(({ id }) => `${programOf(id)} (PID ${id})`);
   }
 
   /**

@@ -247,7 +247,7 @@ export class CommandProcesses {
 /** Returns the origin of a command that this process is about to start. The value of the mark is 1. */
 export function ownOrigin(): CommandOrigin {
   // The time keeps the mark apart from that of a daemon which an earlier command has left behind.
-  const mark = `${MARK_PREFIX}${String(process.pid)}_${String(process.hrtime.bigint())}`;
+  const mark = `${MARK_PREFIX}${process.pid}_${process.hrtime.bigint()}`;
   return { mark, exec: liveProcess(process.pid) };
 }
 

@@ -20,7 +20,7 @@ export function required(field: string, why?: string): Cause {
 }
 
 export function tooLong(field: string, maxBytes: number): Cause {
-  const message = `Too long: may not be more than ${String(maxBytes)} bytes`;
+  const message = `Too long: may not be more than ${maxBytes} bytes`;
   return { reason: 'FieldValueTooLong', message, field };
 }
 
@@ -160,7 +160,7 @@ export function expired(message: string): StatusError {
 }
 
 export function versionTooLarge(requested: bigint, current: bigint): StatusError {
-  const message = `Timeout: Too large resource version: ${String(requested)}, current: ${String(current)}`;
+  const message = `Timeout: Too large resource version: ${requested}, current: ${current}`;
   return new StatusError(504, 'Timeout', message, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],
     retryAfterSeconds: 1,

@@ -131,7 +131,7 @@ function applyConflict(conflicts: readonly FieldConflict[]): StatusError {
       ? `conflict with ${owner}: ${fields[0] ?? ''}`
       : `conflicts with ${owner}:\n${fields.map((field) => `- ${field}`).join('\n')}`;
   });
-  const count = `${String(conflicts.length)} conflict${conflicts.length === 1 ? '' : 's'}`;
+  const count = `${conflicts.length} conflict${conflicts.length === 1 ? '' : 's'}`;
   return new StatusError(409, 'Conflict', `Apply failed with ${count}: ${parts.join('\n')}`, {
     causes: conflicts.map(({ path, owner }) => ({
       reason: 'FieldManagerConflict',

@@ -74,7 +74,7 @@ export function emptyObject(resource: Resource): KubeObject {
 
 export function checkSize(text: string): void {
   if (Buffer.byteLength(text) <= MAX_BODY_BYTES) return;
-  const message = `Request entity too large: limit is ${String(MAX_BODY_BYTES)}`;
+  const message = `Request entity too large: limit is ${MAX_BODY_BYTES}`;
   throw new StatusError(413, 'RequestEntityTooLarge', message);
 }
 
@@ -151,7 +151,7 @@ export function duplicateKeys(text: string): Set<string> {
 }
 
 function pathOf({ path, key, index }: Frame): string {
-  return index === undefined ? joined(path, key) : `${path}[${String(index)}]`;
+  return index === undefined ? joined(path, key) : `${path}[${index}]`;
 }
 
 const MAX_DEPTH = 10_000;
@@ -169,7 +169,7 @@ function isTooDeep(text: string): boolean {
 
 /** Returns why the API server rejects this text as JSON, or an empty string. */
 export function jsonProblem(text: string): string {
-  if (isTooDeep(text)) return `invalid JSON: nested more than ${String(MAX_DEPTH)} levels deep`;
+  if (isTooDeep(text)) return `invalid JSON: nested more than ${MAX_DEPTH} levels deep`;
   try {
     JSON.parse(text);
     return '';

@@ -222,7 +222,7 @@ function withInitialState(object: KubeObject, storage: string, random: Random): 
 function withClusterIp(spec: Json, random: Random): Json {
   if (spec.type === 'ExternalName') return spec;
   const number = 1 + Math.floor(random() * 65_533);
-  const allocated = `10.96.${String(number >> 8)}.${String(number & 255)}`;
+  const allocated = `10.96.${number >> 8}.${number & 255}`;
   const clusterIP = typeof spec.clusterIP === 'string' ? spec.clusterIP : allocated;
   return {
     clusterIPs: [clusterIP],

@@ -106,11 +106,11 @@ class Decoder {
     if (!isOfType(value, type)) throw wrong();
     if (typeof value === 'number' && type === 'integer' && !fits(value, format)) {
       if (this.#errorStyle === 'converter' && Number.isInteger(value)) return value | 0;
-      throw wrong(` ${String(value)}`);
+      throw wrong(` ${value}`);
     }
     if (Array.isArray(value)) {
       return value.map((item: unknown, index) => {
-        const at = { name: `${fieldPath.name}[${String(index)}]`, go: fieldPath.go };
+        const at = { name: `${fieldPath.name}[${index}]`, go: fieldPath.go };
         return this.#value(item, items ?? {}, at, owner);
       });
     }
@@ -225,7 +225,7 @@ const DATE: readonly TimePart[] = [
   '04',
   ':',
   '05',
-].map((part) => [new RegExp(/\d/.test(part) ? `^\\d{${String(part.length)}}` : `^${part}`), part]);
+].map((part) => [new RegExp(/\d/.test(part) ? `^\\d{${part.length}}` : `^${part}`), part]);
 const ZONE: TimePart = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
 
 /**

@@ -24,6 +24,6 @@ export function parseInitialVersion(value: bigint | string, option: string): big
   const text = String(value);
   if (/^[1-9]\d*$/.test(text) && BigInt(text) <= MAX_INITIAL_VERSION) return BigInt(text);
   throw new TypeError(
-    `${option} must be an integer from 1 to ${String(MAX_INITIAL_VERSION)}, not ${JSON.stringify(text)}`,
+    `${option} must be an integer from 1 to ${MAX_INITIAL_VERSION}, not ${JSON.stringify(text)}`,
   );
 }

@@ -136,7 +136,7 @@ const TOKEN_VERSION = 'meta.k8s.io/v1';
 
 function writeToken({ revision, after }: Continuation): string {
   const start = JSON.stringify(`/${after}\u0000`);
-  const token = `{"v":"${TOKEN_VERSION}","rv":${String(revision)},"start":${start}}`;
+  const token = `{"v":"${TOKEN_VERSION}","rv":${revision},"start":${start}}`;
   return Buffer.from(token).toString('base64url');
 }
 

@@ -70,7 +70,7 @@ const COLUMNS: Readonly<Record<string, readonly Column[]>> = {
     ),
     wide('Readiness Gates', 'Further conditions of being ready.', (pod) => {
       const gates = listAt(pod, 'spec', 'readinessGates');
-      return gates.length === 0 ? NONE : `0/${String(gates.length)}`;
+      return gates.length === 0 ? NONE : `0/${gates.length}`;
     }),
   ],
   events: [
@@ -142,7 +142,7 @@ function containerStatuses(pod: KubeObject): readonly Json[] {
 
 function readiness(pod: KubeObject): string {
   const ready = containerStatuses(pod).filter((status) => status.ready === true).length;
-  return `${String(ready)}/${String(listAt(pod, 'spec', 'containers').length)}`;
+  return `${ready}/${listAt(pod, 'spec', 'containers').length}`;
 }
 
 function podStatus(pod: KubeObject): string {
@@ -187,20 +187,20 @@ function humanDuration(milliseconds: number): string {
   const seconds = Math.floor(milliseconds / 1_000);
   if (seconds < -1) return '<invalid>';
   if (seconds < 0) return '0s';
-  if (seconds < 120) return `${String(seconds)}s`;
+  if (seconds < 120) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);
   if (minutes < 10) return withRest(minutes, 'm', seconds % 60, 's');
-  if (minutes < 180) return `${String(minutes)}m`;
+  if (minutes < 180) return `${minutes}m`;
   const hours = Math.floor(minutes / 60);
   if (hours < 8) return withRest(hours, 'h', minutes % 60, 'm');
-  if (hours < 48) return `${String(hours)}h`;
+  if (hours < 48) return `${hours}h`;
   const days = Math.floor(hours / 24);
   if (days < 8) return withRest(days, 'd', hours % 24, 'h');
-  if (days < 730) return `${String(days)}d`;
+  if (days < 730) return `${days}d`;
   const years = Math.floor(days / 365);
-  return years < 8 ? withRest(years, 'y', days % 365, 'd') : `${String(years)}y`;
+  return years < 8 ? withRest(years, 'y', days % 365, 'd') : `${years}y`;
 }
 
 function withRest(count: number, unit: string, rest: number, smaller: string): string {
-  return `${String(count)}${unit}${rest === 0 ? '' : `${String(rest)}${smaller}`}`;
+  return `${count}${unit}${rest === 0 ? '' : `${rest}${smaller}`}`;
 }

@@ -79,7 +79,7 @@ function validateOwners({ ownerReferences = [] }: ObjectMeta): Cause[] {
   const causes = ownerReferences.flatMap((owner, index) =>
     (['apiVersion', 'kind', 'name', 'uid'] as const)
       .filter((key) => !owner[key])
-      .map((key) => required(`${field}[${String(index)}].${key}`, 'must not be empty')),
+      .map((key) => required(`${field}[${index}].${key}`, 'must not be empty')),
   );
   const [first, second] = ownerReferences.filter((owner) => owner.controller);
   if (first && second) {
@@ -133,7 +133,7 @@ function validatePod(pod: KubeObject): Cause[] {
   const containers = listAt(pod, 'spec', 'containers');
   if (containers.length === 0) return [required('spec.containers')];
   return containers.flatMap((container, index) =>
-    missingTexts(container, ['name', 'image'], `spec.containers[${String(index)}].`),
+    missingTexts(container, ['name', 'image'], `spec.containers[${index}].`),
   );
 }
 
@@ -153,7 +153,7 @@ function validateService(service: KubeObject): Cause[] {
       const number = port[field];
       if (typeof number !== 'number' || (number >= 1 && number <= 65_535)) return [];
       const why = 'must be between 1 and 65535, inclusive';
-      return [invalidValue(`spec.ports[${String(index)}].${field}`, number, why)];
+      return [invalidValue(`spec.ports[${index}].${field}`, number, why)];
     }),
   );
 }
@@ -234,8 +234,7 @@ function nameProblems(
   { pattern, maxLength, problem }: NameRule,
   unit: 'bytes' | 'characters',
 ): string[] {
-  const problems =
-    name.length > maxLength ? [`must be no more than ${String(maxLength)} ${unit}`] : [];
+  const problems = name.length > maxLength ? [`must be no more than ${maxLength} ${unit}`] : [];
   return pattern.test(name) ? problems : [...problems, problem];
 }
 

@@ -41,7 +41,7 @@ export class DirectNetwork {
       listen: (accept) => {
         this.#listenCount += 1;
         const endpoint = {
-          address: `server-${String(this.#listenCount)}:1`,
+          address: `server-${this.#listenCount}:1`,
           key: String(this.#listenCount),
         };
         const id = `${endpoint.address} ${endpoint.key}`;

@@ -28,7 +28,7 @@ export class DirectRequests implements Requests {
 
   request<T>(request: KubeRequest): Promise<Outcome<T>> {
     const { deadline = DEFAULT_DEADLINE_MS, signal, query } = request;
-    const limited = { ...request, query: { ...query, timeout: `${String(deadline)}ms` } };
+    const limited = { ...request, query: { ...query, timeout: `${deadline}ms` } };
     request.onSent?.();
     return this.#exchange(deadline, signal, () => this.#client.request<T>(limited));
   }

@@ -7,7 +7,7 @@ export class NotInTime extends Error {
   readonly what: string;
 
   constructor(what: string, timeoutMs: number) {
-    super(`${what}: condition not met within ${String(timeoutMs)} ms of virtual time`);
+    super(`${what}: condition not met within ${timeoutMs} ms of virtual time`);
     this.what = what;
   }
 }

@@ -55,7 +55,7 @@ async function expectNoViolations(
   for (const [attempt, workers] of WORKER_COUNTS.entries()) {
     const seed = firstSeed + attempt;
     const { locks, ttl } = options;
-    const command = `npm run chaos -- --locks ${locks} --workers ${String(workers)} --ttl ${String(ttl)} --seed ${String(seed)}`;
+    const command = `npm run chaos -- --locks ${locks} --workers ${workers} --ttl ${ttl} --seed ${seed}`;
     const result = await runChaos({ ...options, seed, workers });
     process.stdout.write(`${renderPage(result, command, 'of this checkout')}\n`);
     expect(result.timelines, `repeat with: ${command}`).toEqual([]);

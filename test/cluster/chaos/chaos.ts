@@ -200,7 +200,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
 /** Sets up a run with locks in Leases, and adds a second API server on the same etcd. */
 async function inLeases(cluster: Cluster): Promise<Scenario> {
   const { port } = await cluster.addApiServer();
-  const url = `https://127.0.0.1:${String(port)}`;
+  const url = `https://127.0.0.1:${port}`;
   const ttls = [2, 2, 3, 3];
   const silence = Math.max(...ttls) * 1_000;
   return {
@@ -243,7 +243,7 @@ function traitsOf(
   const isTrue = index === 0;
   const usesOne = ports.filter((_, server) => server === index % 3);
   return {
-    name: `w${String(index)}`,
+    name: `w${index}`,
     ttl: ttls[index % ttls.length] ?? 2,
     supervised: index % 2 === 1,
     clock: {

@@ -121,10 +121,6 @@ export function wasValid({ from, until }: Claim): boolean {
 
 /** Describes a hold for violation messages. */
 export function nameOf({ process, call, beside, fence, from, until, end }: Claim): string {
-  const as = !beside
-    ? ''
-    : beside.mode === 'shared'
-      ? 'read, '
-      : `${String(beside.weight)} of it, `;
-  return `${process} call ${String(call)} (${as}fence ${String(fence)}, ${from.toFixed(3)} to ${until.toFixed(3)}, ${end})`;
+  const as = !beside ? '' : beside.mode === 'shared' ? 'read, ' : `${beside.weight} of it, `;
+  return `${process} call ${call} (${as}fence ${fence}, ${from.toFixed(3)} to ${until.toFixed(3)}, ${end})`;
 }

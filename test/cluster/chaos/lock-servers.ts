@@ -48,7 +48,7 @@ export class LockServers {
     const slots: LockServer[] = [];
     const ports = [Number(new URL(cluster.url).port)];
     while (slots.length <= options.replicas) {
-      const name = `s${String(slots.length)}`;
+      const name = `s${slots.length}`;
       const link = await linkTo(cluster, options, name, ports);
       slots.push(new LockServer(name, await freePort(), link, options));
     }
@@ -140,7 +140,7 @@ export class LockServer {
       process.execPath,
       [
         ...[PROGRAM, 'server', service, '--advertise', '127.0.0.1', '--port', String(this.port)],
-        ...['--http-port', '0', '--ttl', `${String(ttl)}s`],
+        ...['--http-port', '0', '--ttl', `${ttl}s`],
         ...['--kubeconfig', this.#kubeconfig, '--namespace', namespace, '--verbose'],
       ],
       { env: { ...process.env, NODE_OPTIONS: '' }, stdio: ['ignore', 'ignore', 'pipe'] },
@@ -189,7 +189,7 @@ export class LockServer {
    * share of the partitions.
    */
   async isReadySoon(): Promise<boolean> {
-    const url = `http://127.0.0.1:${String(this.#probes)}/readyz`;
+    const url = `http://127.0.0.1:${this.#probes}/readyz`;
     for (const end = monotonic() + GRACE_MS; this.isRunning && monotonic() < end;) {
       const response = await fetch(url).catch(() => undefined);
       if (response?.ok) return true;

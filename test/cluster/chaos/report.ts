@@ -20,7 +20,7 @@ export function renderPage(result: ChaosResult, command: string, commit: string)
 
 ${isInLeases ? inLeases(result) : onLockServers(result)}
 etcd has ${result.etcdMembers === 1 ? 'one member' : 'three members'}.
-Each process reaches the servers through its own proxy. A process that is killed starts again (${String(figures.processes)} in all).
+Each process reaches the servers through its own proxy. A process that is killed starts again (${figures.processes} in all).
 After each storm, everything has time to recover. Afterwards a checker verifies the histories of all processes, using the
 machine's monotonic clock.
 
@@ -52,12 +52,12 @@ ${costs(figures)}
 }
 
 function inLeases({ workers }: ChaosResult): string {
-  return `${String(workers.length)} processes use locks, a semaphore and an election. There are two kube-apiservers. Storms of
+  return `${workers.length} processes use locks, a semaphore and an election. There are two kube-apiservers. Storms of
 faults last 12 s and alternate with single faults.`;
 }
 
 function onLockServers({ workers }: ChaosResult): string {
-  return `${String(workers.length)} processes use the locks and semaphores of three lock servers. Storms of faults alternate with single faults.`;
+  return `${workers.length} processes use the locks and semaphores of three lock servers. Storms of faults alternate with single faults.`;
 }
 
 function limits({ figures, violations, limit }: ChaosResult): string {
@@ -103,7 +103,7 @@ function modes(figures: Figures): string {
 function workers({ workers, ports }: ChaosResult): string {
   const rows = workers.map(({ name, ttl, supervised, sidecar, clock, servers }) => [
     name,
-    `${String(ttl)} s`,
+    `${ttl} s`,
     supervised ? 'yes' : 'no',
     sidecar ? 'yes' : 'no',
     percent(clock.rate),

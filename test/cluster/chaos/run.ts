@@ -80,7 +80,7 @@ async function run(locks: ChaosOptions['locks'], workers: string): Promise<void>
   if (values.report !== undefined && locks === 'leases') writeFileSync(values.report, page);
   if (values.gap) process.stdout.write(`${result.longestGap.join('\n')}\n`);
   for (const story of result.timelines) process.stdout.write(`\n${story}\n`);
-  process.stdout.write(`violations: ${String(result.violations.length)}\n`);
+  process.stdout.write(`violations: ${result.violations.length}\n`);
   const required = values.replicated && only === undefined ? MEMBER_FAULTS : [];
   const unchecked: string[] = required.filter((kind) => !(kind in result.figures.faults));
   if (result.recoveries.expected > 0 && result.recoveries.confirmed === 0)

@@ -41,7 +41,7 @@ export class ServerFaults {
     await this.#break(kind, server, pause);
     this.#nextAllowedAt = monotonic() + COOLDOWN_MS;
     this.#isActive = false;
-    const target = kind.startsWith('etcd') ? 'server:etcd' : `server:${String(index)}`;
+    const target = kind.startsWith('etcd') ? 'server:etcd' : `server:${index}`;
     return { kind, target, at, until: monotonic() };
   }
 

@@ -45,7 +45,7 @@ export class SidecarLocks {
    * @throws LeaseholdError `TIMEOUT`, `ABORTED`
    */
   async acquire(name: string, how: string, { timeout, signal }: WaitOptions = {}): Promise<Held> {
-    const wait = timeout === undefined ? DEFAULT_WAIT : `${String(Math.ceil(timeout))}ms`;
+    const wait = timeout === undefined ? DEFAULT_WAIT : `${Math.ceil(timeout)}ms`;
     const limits = timeout === undefined ? [] : [AbortSignal.timeout(Math.ceil(timeout))];
     const over = AbortSignal.any([...(signal ? [signal] : []), ...limits]);
     for (let id = randomUUID(); ;) {

@@ -27,9 +27,9 @@ export async function timeline(
   const calls = new Set<string>();
   for await (const { from, line } of merged(slots)) {
     if (line.at > at + AROUND_MS) break;
-    const call = 'call' in line ? `${from.process} ${String(line.call)}` : undefined;
+    const call = 'call' in line ? `${from.process} ${line.call}` : undefined;
     if ((line.type === 'wait' || line.type === 'held') && line.lock === lock)
-      calls.add(`${from.process} ${String(line.call)}`);
+      calls.add(`${from.process} ${line.call}`);
     if (!near(line.at) || line.type === 'still') continue;
     if (call === undefined ? isOfLock(line, lock) : calls.has(call)) {
       found.push({ at: line.at, text: `${from.process}  ${textOf(line)}` });

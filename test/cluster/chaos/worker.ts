@@ -106,7 +106,7 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Acquirable {
   let [how, beside]: [string, Sharing?] = ['mode=write'];
   if (kind === 'semaphore') {
     const limit = wanted.permits;
-    [how, beside] = [`permits=${String(limit)}`, { mode: 'permit', weight: 1, limit }];
+    [how, beside] = [`permits=${limit}`, { mode: 'permit', weight: 1, limit }];
   } else if (kind === 'read-write lock' && random.chance(READS)) {
     [how, beside] = ['mode=read', READING];
   }

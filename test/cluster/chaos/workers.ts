@@ -113,7 +113,7 @@ export class WorkerSlot {
   start(): void {
     const { directory, namespace, seed, watch, lockServers } = this.#workload;
     const { name, ttl, supervised, clock, sidecar } = this.traits;
-    const process_ = `${name}.${String(this.#starts.length + 1)}`;
+    const process_ = `${name}.${this.#starts.length + 1}`;
     const history = join(directory, `${process_}.jsonl`);
     const settings: WorkerSettings = {
       kubeconfig: this.#kubeconfig,
@@ -249,7 +249,7 @@ export async function linkTo(
   const proxy = await FaultProxy.start(ports);
   const kubeconfig = join(directory, `${name}.kubeconfig`);
   const user = await applicationUser(cluster, namespace);
-  const server = `https://127.0.0.1:${String(proxy.port)}`;
+  const server = `https://127.0.0.1:${proxy.port}`;
   writeFileSync(kubeconfig, renderKubeconfig(server, cluster.ca, user), { mode: 0o600 });
   return { proxy, kubeconfig };
 }

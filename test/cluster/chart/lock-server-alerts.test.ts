@@ -72,7 +72,7 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
       const slow = world.server('server-c', '120s');
       await world.advance(2);
       const app = world.cluster.process('app');
-      const locks = Array.from({ length: 100 }, (_, n) => `order-${String(n)}`);
+      const locks = Array.from({ length: 100 }, (_, n) => `order-${n}`);
       const server = app.leasehold.server('orders');
       await world.cluster.settled(Promise.all(locks.map((name) => server.lock(name).acquire())));
       slow.crash();

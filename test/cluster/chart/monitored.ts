@@ -109,7 +109,7 @@ export class MonitoredWorld extends OperatorWorld {
         namespace: 'leasehold',
         job: 'leasehold-operator',
         pod,
-        instance: `10.0.0.${String(number)}:8080`,
+        instance: `10.0.0.${number}:8080`,
       };
       const isUp = !isOver && host.state === 'running';
       void (isUp ? metrics.registry.metrics() : Promise.resolve('')).then((text) => {

@@ -76,7 +76,7 @@ function stopAll({ leader, standby }: AlertFixture): void {
 async function holders({ world }: AlertFixture, count: number, app = 'app'): Promise<TestPod[]> {
   const pods: TestPod[] = [];
   for (let number = 0; number < count; number += 1) {
-    const pod = await world.pod(`${app}-${String(number)}`);
+    const pod = await world.pod(`${app}-${number}`);
     await world.time.settled(pod.leasehold.lock(pod.name).acquire());
     pods.push(pod);
   }
@@ -157,7 +157,7 @@ function invalidPod({ world }: AlertFixture): Promise<void> {
 async function cronJobRuns({ world }: AlertFixture, ...states: ('held' | 'free')[]): Promise<void> {
   const pods = new TestPods(world);
   for (const [index, state] of states.entries()) {
-    const name = `backup-${String(index)}`;
+    const name = `backup-${index}`;
     if (state === 'held') await pods.create('holder');
     await pods.createForJob(name, name, { 'max-wait': '0s', 'on-timeout': 'skip' });
     await world.advance(2);
@@ -701,10 +701,10 @@ describe("the library's histograms, under the names that an OpenTelemetry Collec
     const histograms = (count: number): string[] =>
       ['lock_wait', 'lock_hold', 'renewal'].flatMap((name) => [
         `leasehold_${name}_seconds_bucket{${label},le="700"} 0`,
-        `leasehold_${name}_seconds_bucket{${label},le="900"} ${String(count)}`,
-        `leasehold_${name}_seconds_bucket{${label},le="+Inf"} ${String(count)}`,
-        `leasehold_${name}_seconds_sum{${label}} ${String(count * 900)}`,
-        `leasehold_${name}_seconds_count{${label}} ${String(count)}`,
+        `leasehold_${name}_seconds_bucket{${label},le="900"} ${count}`,
+        `leasehold_${name}_seconds_bucket{${label},le="+Inf"} ${count}`,
+        `leasehold_${name}_seconds_sum{${label}} ${count * 900}`,
+        `leasehold_${name}_seconds_count{${label}} ${count}`,
       ]);
     return Array.from({ length: 120 }, (_, count) => ({
       at: Date.UTC(2027, 0) + count * 15_000,

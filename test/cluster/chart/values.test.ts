@@ -167,7 +167,7 @@ describe('the schema', () => {
       'rbac.roles=false,rbac.applications[0].namespace=a,rbac.applications[0].serviceAccounts={b}';
     await expect(render('--set', bind)).rejects.toThrow('needs rbac.roles');
     const twice = [0, 1]
-      .map((at) => `rbac.applications[${String(at)}]`)
+      .map((at) => `rbac.applications[${at}]`)
       .map((one) => `${one}.namespace=a,${one}.serviceAccounts={b}`);
     await expect(render('--set', twice.join(','))).rejects.toThrow('names the namespace a twice');
     const servers = 'lockServers[0].name=orders,lockServers[1].name=orders';

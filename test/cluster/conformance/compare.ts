@@ -35,7 +35,7 @@ export async function compare(
 
 async function compareResponses(conformance: Case, real: Server, embedded: Server): Promise<void> {
   count += 1;
-  const namespace = `conformance-${run}-${String(count)}`;
+  const namespace = `conformance-${run}-${count}`;
   const [expected, found] = await Promise.all([
     real.run(conformance, namespace),
     embedded.run(conformance, namespace),

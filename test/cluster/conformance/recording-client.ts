@@ -103,7 +103,7 @@ export class RecordingClient {
     const sent = { ...requestOptions(options), signal };
     const response = await this.#client.open('GET', watched, undefined, sent);
     const { statusCode = 0, headers } = response;
-    if (statusCode !== 200) throw new Error(`${path}: ${String(statusCode)}`);
+    if (statusCode !== 200) throw new Error(`${path}: ${statusCode}`);
     const step: WatchStep = {
       request: `WATCH ${path}`,
       events: [],

@@ -107,7 +107,7 @@ class Normaliser {
   }
 
   #uidsIn(text: string): string {
-    return text.replace(uidPattern, (uid) => `<uid ${String(this.#uids.indexOf(uid) + 1)}>`);
+    return text.replace(uidPattern, (uid) => `<uid ${this.#uids.indexOf(uid) + 1}>`);
   }
 
   #versionsInQuery(text: string): string {
@@ -132,13 +132,13 @@ class Normaliser {
 
   #exactVersion(version: string): string {
     const rank = /^\d+$/.test(version) ? this.#versions.indexOf(BigInt(version)) : -1;
-    return rank < 0 ? version : `<version ${String(rank + 1)}>`;
+    return rank < 0 ? version : `<version ${rank + 1}>`;
   }
 
   #atLeast(version: string): string {
     if (!/^[1-9]\d*$/.test(version)) return version;
     const rank = this.#versions.filter((known) => known <= BigInt(version)).length;
-    return `<version ${String(rank)} or later>`;
+    return `<version ${rank} or later>`;
   }
 }
 

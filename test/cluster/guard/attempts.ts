@@ -36,7 +36,7 @@ export function attemptsOf(waiting = () => '') {
   });
   const joined = (text: string): Change => annotated({ [JOINED]: text });
   const joinedTimes = (times: number, text: string): Change => {
-    const keys = Array.from({ length: times }, (_, index) => `cc-${String(index + 2)}`);
+    const keys = Array.from({ length: times }, (_, index) => `cc-${index + 2}`);
     return annotated(Object.fromEntries(keys.map((key) => [`queue.leasehold.dev/${key}`, text])));
   };
   const owner = () => [{ apiVersion: 'v1', kind: 'Pod', name: 'gone', uid: thief.uid }];
@@ -111,7 +111,7 @@ export function attemptsOf(waiting = () => '') {
     }) => {
       const more = Array.from({ length: 12 }, (_, index) => ({
         ...forgedEntry(farAway, { 'f:spec': { 'f:leaseDurationSeconds': {} } }),
-        manager: `planted-${String(index)}`,
+        manager: `planted-${index}`,
       }));
       return withResignRequest({ metadata: { managedFields: [...managedFields, ...more] } });
     },

@@ -74,15 +74,13 @@ describe('creating a Lease', () => {
       'for a lock with 17 annotations of the application': () =>
         lock({
           ...own(),
-          ...Object.fromEntries(
-            Array.from({ length: 17 }, (_, index) => [`a${String(index)}`, 'x']),
-          ),
+          ...Object.fromEntries(Array.from({ length: 17 }, (_, index) => [`a${index}`, 'x'])),
         }),
       'for a lock of 161 annotations': () =>
         lock(
           Object.fromEntries(
             Array.from({ length: 161 }, (_, index) => [
-              `holder.leasehold.dev/a-${String(index + 1)}`,
+              `holder.leasehold.dev/a-${index + 1}`,
               entry(thief, 'a'),
             ]),
           ),

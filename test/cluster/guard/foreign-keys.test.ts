@@ -185,10 +185,7 @@ describe('after a webhook has started to add metadata', () => {
 
   test('the holder of a lock with the most entries can release it', async () => {
     const waiters = Object.fromEntries(
-      Array.from({ length: 127 }, (_, i) => [
-        `queue.leasehold.dev/q-${String(i)}`,
-        entry(other, 'q'),
-      ]),
+      Array.from({ length: 127 }, (_, i) => [`queue.leasehold.dev/q-${i}`, entry(other, 'q')]),
     );
     const full = await guarded.force(lock({ [HOLDER]: entry(victim, 'a'), ...waiters }));
     await using _webhook = await startWebhook(guarded);

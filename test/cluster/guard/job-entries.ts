@@ -142,9 +142,7 @@ function acceptedJoins(): void {
     const job = newJob();
     let locked = await write(joined(await heldBy(job), job, 3));
     const own = await attempt(thief, 'exclusive');
-    const keys = Array.from({ length: 27 }, (_, index) =>
-      queueKey({ ...own, id: `w-${String(index)}` }),
-    );
+    const keys = Array.from({ length: 27 }, (_, index) => queueKey({ ...own, id: `w-${index}` }));
     const text = `${own.text.replace(thief.principal, 'user:a')} data=${'x'.repeat(256)}`;
     const annotations = Object.fromEntries(keys.map((key) => [key, text]));
     locked = await guarded.force({ metadata: { annotations } }, locked.metadata.name);

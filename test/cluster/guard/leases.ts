@@ -13,7 +13,7 @@ let count = 0;
 
 export function uniqueName(kind = 'lease'): string {
   count += 1;
-  return `${kind}-${String(count)}`;
+  return `${kind}-${count}`;
 }
 
 interface Changes {
@@ -83,7 +83,7 @@ export function entry(
  * `locked` plus one.
  */
 export function granted(locked: Lease, text: string): string {
-  return `${text} fence=${String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n)}`;
+  return `${text} fence=${BigInt(locked.metadata.resourceVersion ?? 0) + 1n}`;
 }
 
 export async function create(pod: Pod, lease: object): Promise<Lease> {
@@ -100,7 +100,7 @@ export const isDone = ({ status }: LeaseResponse): boolean => status === 200;
  */
 export function rejectingRule(answer: LeaseResponse): string {
   const rule = /leasehold-guard\/([a-z]+):/.exec(answer.body.message ?? '')?.[1];
-  return rule ?? `${String(answer.status)} ${answer.body.message ?? ''}`;
+  return rule ?? `${answer.status} ${answer.body.message ?? ''}`;
 }
 
 /** A forged `managedFields` entry. */

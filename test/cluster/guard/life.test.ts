@@ -321,7 +321,7 @@ test('given candidates from several Pods, the candidate with the highest priorit
   const elections = [];
   for (const [priority, one] of clients.entries()) {
     const options = { ...times, priority, preemptAfter: '1s' } as const;
-    const election = runCandidate(one, 'rated', options, { value: `of ${String(priority)}` });
+    const election = runCandidate(one, 'rated', options, { value: `of ${priority}` });
     elections.push(election);
     // Start the next candidate only after this one has added itself to the election's candidate list.
     await until(
@@ -357,7 +357,7 @@ async function startServer(pod: Pod) {
 test('held locks survive a handover between two lock servers', async () => {
   const endFirst = await startServer(victim);
   const { leasehold } = await join(thief);
-  const names = Array.from({ length: 40 }, (_, order) => `order-${String(order)}`);
+  const names = Array.from({ length: 40 }, (_, order) => `order-${order}`);
   const locks = names.map((name) => leasehold.server('orders').lock(name));
   const before = await Promise.all(locks.map((lock) => lock.acquire()));
   const endSecond = await startServer(thief);

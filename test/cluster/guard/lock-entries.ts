@@ -33,7 +33,7 @@ export async function attempt(
     pod,
     id: `${name}-1`,
     session: own,
-    text: `v=1 session=${name} uid=${uid} ttl=${String(ttl)} mode=${mode} principal=${pod.principal} seen=${String(seen)} since=x`,
+    text: `v=1 session=${name} uid=${uid} ttl=${ttl} mode=${mode} principal=${pod.principal} seen=${seen} since=x`,
   };
 }
 

@@ -34,8 +34,7 @@ largeVersions();
 
 const reads = (pod: Pod) => [pod, 'shared'] as const;
 const writes = (pod: Pod) => [pod, 'exclusive'] as const;
-const permits = (weight: number, of: number): string =>
-  `permit weight=${String(weight)} of=${String(of)}`;
+const permits = (weight: number, of: number): string => `permit weight=${weight} of=${of}`;
 
 /** Expects a PUT with this change of the entries to be rejected by `rule`. */
 async function expectRejectedBy(
@@ -370,7 +369,7 @@ describe('the permit limit of a semaphore', () => {
         [thief, permits(1, 3)],
       );
       const created = await createLockWith([held]);
-      const locked = await resized(created, `limit=${String(limit)} stated=${String(stated)}`);
+      const locked = await resized(created, `limit=${limit} stated=${stated}`);
       await expectRejectedBy('permits', thief, locked, grantTo(locked, tooLarge));
       await expectRejectedBy('permits', thief, locked, grantTo(locked, stricter));
       accepted(await put(thief, locked, grantTo(locked, fitting)));
@@ -580,7 +579,7 @@ test("granting a lock that has 60 holders and 60 waiters stays within the guard'
   const reader = await attempt(victim, 'shared');
   const readers = Array.from({ length: 60 }, (_, index) => ({
     ...reader,
-    id: `r-${String(index + 1)}`,
+    id: `r-${index + 1}`,
     text: `${reader.text} x=${'y'.repeat(150)}`,
   }));
   const waiting = readers.map((one) => ({ ...one, id: `q${one.id}` }));

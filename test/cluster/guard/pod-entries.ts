@@ -234,7 +234,7 @@ function entryTests(): void {
 
   test('is the only entry that never expires, and has no principal', async () => {
     const own = await attempt(settler, 'exclusive');
-    const endless = own.text.replace('ttl=120', `ttl=${String(NEVER_EXPIRES)}`);
+    const endless = own.text.replace('ttl=120', `ttl=${NEVER_EXPIRES}`);
     const ruleFor = async (text: string): Promise<string> =>
       rejectingRule(await settler.send('POST', '', lock({ [holderKey(own)]: text })));
     expect(await ruleFor(endless)).toBe('entry');
@@ -304,7 +304,7 @@ function entryTests(): void {
     const text = `${own.text} data=${'x'.repeat(256)}`;
     const waiters = Array.from({ length: 28 }, (_, index) => ({
       ...own,
-      id: `w-${String(index)}`,
+      id: `w-${index}`,
     }));
     const annotations = Object.fromEntries(waiters.map((one) => [queueKey(one), text]));
     locked = await guarded.force({ metadata: { annotations } }, locked.metadata.name);

@@ -73,7 +73,7 @@ test('given a full queue, the guard rejects new waiters but checks a handover wi
   const waiting = (size: number): object =>
     Object.fromEntries(
       Array.from({ length: size }, (_, index) => [
-        `queue.leasehold.dev/q-${String(index + 1)}`,
+        `queue.leasehold.dev/q-${index + 1}`,
         `${entry(thief, 'q')} x=${'y'.repeat(300)}`,
       ]),
     );

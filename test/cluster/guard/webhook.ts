@@ -54,7 +54,7 @@ export async function startWebhook(
       {
         name: 'metadata.leasehold.test',
         clientConfig: {
-          url: `https://127.0.0.1:${String(port)}`,
+          url: `https://127.0.0.1:${port}`,
           caBundle: Buffer.from(cluster.ca).toString('base64'),
         },
         namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },

@@ -15,7 +15,7 @@ test('deleteNamespace deletes a large collection with one request for each page'
   const cluster = await openCluster();
   const namespace = await cluster.createNamespace();
   const path = leasePath(namespace);
-  const names = Array.from({ length: 2 * DELETE_PAGE_SIZE + 1 }, (_, i) => `lease-${String(i)}`);
+  const names = Array.from({ length: 2 * DELETE_PAGE_SIZE + 1 }, (_, i) => `lease-${i}`);
   await inBatches(names, (name) => cluster.expect('POST', path, { metadata: { name } }));
 
   const request = vi.spyOn(cluster, 'request');

@@ -23,7 +23,7 @@ test('a session with an abandoned attempt stays after close(), and is no leftove
   onTestFinished(() => proxy.close());
   const direct = await readFile(await applicationKubeconfig(cluster, namespace), 'utf8');
   const kubeconfig = directory('kubeconfig');
-  const url = `https://127.0.0.1:${String(proxy.port)}`;
+  const url = `https://127.0.0.1:${proxy.port}`;
   await writeFile(kubeconfig, direct.replaceAll(cluster.url, url));
   const proxied = await client(cluster, namespace, { kubeconfig });
   await proxied.leasehold.lock('first').run(() => undefined);

@@ -51,7 +51,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
   'a webhook that hangs': {
     async make(team) {
       await team.webhook(['*'], 'hangs');
-      await team.createMany('job', 100, (index) => locking(`lock-${String(index % 50)}`), 100);
+      await team.createMany('job', 100, (index) => locking(`lock-${index % 50}`), 100);
       return async () => {
         await team.holders(10);
         await team.event('LockAcquired');
@@ -62,7 +62,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
   'a webhook that denies Leases': {
     async make(team) {
       const repair = await team.webhook(['leases'], 'denies');
-      await team.createMany('job', 100, (index) => locking(`lock-${String(index)}`));
+      await team.createMany('job', 100, (index) => locking(`lock-${index}`));
       return async () => {
         expect(await team.event('LockFailed')).toContain('admission webhook team.leasehold.test');
         await repair();
@@ -74,7 +74,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
   'a burst that fills a quota on Leases': {
     async make(team) {
       await team.quota('count/leases.coordination.k8s.io', 10);
-      await team.createMany('job', 40, (index) => locking(`lock-${String(index)}`), 40);
+      await team.createMany('job', 40, (index) => locking(`lock-${index}`), 40);
       return async () => {
         expect(await team.event('LockFailed')).toContain('quota');
         // Each holder takes two Leases.
@@ -98,7 +98,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     // Holders without a grace period have the operator's finalizer, so the namespace waits for the operator.
     async prepare(team) {
       const spec = { terminationGracePeriodSeconds: 0 };
-      await team.createMany('job', 40, (index) => locking(`lock-${String(index % 10)}`, spec));
+      await team.createMany('job', 40, (index) => locking(`lock-${index % 10}`, spec));
       await team.holders(10);
     },
     async make({ cluster, path }) {

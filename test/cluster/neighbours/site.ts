@@ -95,7 +95,7 @@ export class Site implements AsyncDisposable {
     return {
       limitMiB: Number(/^(\d+)Mi$/.exec(resources?.limits?.memory ?? '')?.[1]),
       peakMiB() {
-        const status = readFileSync(`/proc/${String(program.pid)}/status`, 'utf8');
+        const status = readFileSync(`/proc/${program.pid}/status`, 'utf8');
         return Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) / 1_024;
       },
       [Symbol.asyncDispose]: async () => {

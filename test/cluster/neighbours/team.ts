@@ -42,7 +42,7 @@ export class Team {
     concurrency = 4,
   ): Promise<void> {
     await mapConcurrently([...Array(count).keys()], concurrency, (index) =>
-      this.create(`${prefix}-${String(index)}`, optionsOf(index)),
+      this.create(`${prefix}-${index}`, optionsOf(index)),
     );
   }
 
@@ -53,7 +53,7 @@ export class Team {
   /** Waits until at least `count` Pods have their locks, and returns their names. */
   holders(count = 1): Promise<string[]> {
     const path = `${podsPath(this.namespace)}?labelSelector=${LOCK_LABEL}`;
-    return eventually(`${String(count)} ungated Pods`, async () => {
+    return eventually(`${count} ungated Pods`, async () => {
       const { items } = await this.cluster.expect<{ items: Pod[] }>('GET', path);
       const ungated = items.filter((pod) => gatesOf(pod).length === 0);
       return ungated.length >= count ? ungated.map(({ metadata }) => metadata.name) : undefined;
@@ -105,7 +105,7 @@ export class Team {
     });
     onTestFinished(() => server.close().closeAllConnections());
     await once(server.listen(0, '127.0.0.1'), 'listening');
-    const url = `https://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const operations = ['CREATE', 'UPDATE'];
     await cluster.expect('POST', WEBHOOKS, {
       metadata: { name: namespace },

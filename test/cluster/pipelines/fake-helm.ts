@@ -30,7 +30,7 @@ let cleanupEnd;
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.on(signal, () => {
     record(signal);
-    cleanupEnd ??= performance.now() + ${String(cleanupMs)};
+    cleanupEnd ??= performance.now() + ${cleanupMs};
   });
 setInterval(() => {
   if (!fs.existsSync('finish') && !(performance.now() >= cleanupEnd)) return;

@@ -28,7 +28,7 @@ async function overdueSeconds(): Promise<number> {
 test.each(['--timeout 30m', '--try'])(
   'a run with %s waits a whole TTL, although the holder was killed two TTLs ago',
   async (flag) => {
-    const runner = await killHolder(`${String(TTL_SECONDS)}s`);
+    const runner = await killHolder(`${TTL_SECONDS}s`);
     await expect.poll(overdueSeconds, { interval: 2_000 }).toBeGreaterThan(TTL_SECONDS + 1);
     const start = performance.now();
     expect(await runner.run(`leasehold exec web ${flag} -- echo next`)).toBe('next\n');

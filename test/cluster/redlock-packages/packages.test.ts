@@ -45,7 +45,7 @@ async function play(application: string, store: string, scenario: Scenario): Pro
   return await scenario(async (environment) => {
     const isRedis = store === 'redis';
     const proxy = await FaultProxy.start([isRedis ? redis.port : Number(new URL(url).port)]);
-    const proxied = direct.replaceAll(url, `https://127.0.0.1:${String(proxy.port)}`);
+    const proxied = direct.replaceAll(url, `https://127.0.0.1:${proxy.port}`);
     const args = [REPLICA, packages, application, String(isRedis ? proxy.port : redis.port), store];
     const KUBECONFIG = await fixture().file(proxied);
     const program = Program.spawn(process.execPath, args, { ...environment, KUBECONFIG });
@@ -76,7 +76,7 @@ async function countDone(requests: readonly Promise<string>[]): Promise<number> 
 }
 
 const keys = (prefix: string, length = COUNT): string[] =>
-  Array.from({ length }, (_, index) => `${prefix}-${String(index)}`);
+  Array.from({ length }, (_, index) => `${prefix}-${index}`);
 
 const requestsIn =
   (outage: Outage): Scenario =>

@@ -143,7 +143,7 @@ async function hocuspocus(): Promise<number> {
     }) {
       console.log('stores');
       if (process.env.HANGS) await new Promise((resolve) => process.once('SIGTERM', resolve));
-      console.log(`stored ${String(document.getText('text').length)}`);
+      console.log(`stored ${document.getText('text').length}`);
     },
   });
   await server.listen();
@@ -158,4 +158,4 @@ const start = { 'nest-redlock': nestRedlock, directus, hocuspocus }[application]
 if (!start) throw new Error(`there is no application ${application}`);
 process.setMaxListeners(0);
 if (store === 'leasehold') await moveToLeasehold();
-console.log(`listens on ${String(await start())}`);
+console.log(`listens on ${await start()}`);

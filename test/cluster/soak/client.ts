@@ -167,7 +167,7 @@ async function waitForManyLocks(): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
   const waits = Array.from({ length: BLOCKED_ROW }, (_, index) =>
-    count('row', () => hold(leasehold.lock(`${BLOCKED}-${String(index)}`), { signal })),
+    count('row', () => hold(leasehold.lock(`${BLOCKED}-${index}`), { signal })),
   );
   await sleep(between(200, 1_500));
   controller.abort();
@@ -223,7 +223,7 @@ async function count(kind: string, operation: () => Promise<unknown>): Promise<v
 
 function newName(prefix: string): string {
   names += 1;
-  return `${prefix}-${String(process.pid)}-${String(names)}`;
+  return `${prefix}-${process.pid}-${names}`;
 }
 
 async function hold(lock: Lock, options: AcquireOptions): Promise<void> {

@@ -35,7 +35,7 @@ const leasehold = await connect({
 await leasehold.lock('held').acquire();
 const refused = [leasehold.lock('held').acquire(), leasehold.lock(taken).acquire()];
 const row = Array.from({ length: 20 }, (_, index) =>
-  leasehold.lock(`${taken}-${String(index)}`).acquire({ timeout: '1h' }),
+  leasehold.lock(`${taken}-${index}`).acquire({ timeout: '1h' }),
 );
 const term = await leasehold.election(ELECTION, LONG_TERM).acquire();
 const standing = leasehold.election(`${taken}-led`, LONG_TERM).run(() => undefined);

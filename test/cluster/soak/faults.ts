@@ -100,7 +100,7 @@ export class Faults {
       },
       body: body === undefined ? '' : JSON.stringify(body),
     });
-    if (response.status >= 300) throw new Error(`${method} ${url}: ${String(response.status)}`);
+    if (response.status >= 300) throw new Error(`${method} ${url}: ${response.status}`);
     if (!('body' in response)) throw new Error('a watch');
     return JSON.parse(response.body);
   }

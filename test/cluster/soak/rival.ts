@@ -19,7 +19,7 @@ export class Rival {
   /** Starts the competing client. Resolves once it has acquired all the locks that it holds permanently. */
   static async start(server: ApiServer): Promise<Rival> {
     const rival = new Rival(await connectToServer(server, { identity: 'rival' }));
-    const names = Array.from({ length: BLOCKED_ROW }, (_, index) => `${BLOCKED}-${String(index)}`);
+    const names = Array.from({ length: BLOCKED_ROW }, (_, index) => `${BLOCKED}-${index}`);
     const holding = [BLOCKED, ...names].map((name) => rival.#keep(name));
     rival.#running = Promise.all([
       ...holding.map(({ over }) => over),

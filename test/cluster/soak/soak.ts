@@ -132,7 +132,7 @@ export async function soak(
     return !isSessionRevoked(lease) && unwritten.includes(lease.metadata.name);
   }).length;
   if (lapsed > (faults.counts['API server silent'] ?? 0)) {
-    complaints.push(`${String(lapsed)} sessions were not deleted by close()`);
+    complaints.push(`${lapsed} sessions were not deleted by close()`);
   }
   const leases = leakedLeases(stored, unwritten);
   if (leases.length > 0) complaints.push(`Leases left behind: ${leases.slice(0, 10).join(', ')}`);

@@ -67,9 +67,7 @@ async function main(): Promise<void> {
     process.stdout.write(`${pair.name}: ${suite}, with its log in ${log}\n`);
     const result = await runSuite(suite, pair, assets, log);
     const { passed, failed } = result;
-    process.stdout.write(
-      `${pair.name}: ${suite}: ${String(passed)} passed, ${String(failed.length)} failed\n`,
-    );
+    process.stdout.write(`${pair.name}: ${suite}: ${passed} passed, ${failed.length} failed\n`);
     for (const name of failed) process.stdout.write(`  ${name}\n`);
     if (failed.length > 0) process.exitCode = 1;
     if (values['no-record']) return;

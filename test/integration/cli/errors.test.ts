@@ -61,7 +61,7 @@ describe('the CLI prints a one-line error', () => {
     '%s: if the API server refuses the connection',
     { tags: 'long' },
     async (...words) => {
-      const nobody = renderKubeconfig(`https://127.0.0.1:${String(await freePort())}`, '', {});
+      const nobody = renderKubeconfig(`https://127.0.0.1:${await freePort()}`, '', {});
       expectError(await runWith(nobody, words), 69, /cannot .*ECONNREFUSED/);
     },
   );

@@ -21,7 +21,7 @@ for (const [index, path] of copies.entries()) {
   // clients.
   const early = await connect(release);
   const client = await connect({ ...release, ttl: LONG_TTL });
-  const held = await client.lock(`lock-${String(index)}`).acquire();
+  const held = await client.lock(`lock-${index}`).acquire();
   held.signal.addEventListener('abort', () => void held.release());
   await early.close();
 }

@@ -48,7 +48,7 @@ it.each([
     await program.printed(/holds/);
     expect(await program.end(signal)).toMatchObject({ code: null, signal, errors: '' });
     for (const index of copies.keys()) {
-      const held = await observer.lock(`lock-${String(index)}`).tryAcquire();
+      const held = await observer.lock(`lock-${index}`).tryAcquire();
       expect(held?.valid).toBe(true);
       await held?.release();
     }

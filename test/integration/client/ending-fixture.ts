@@ -51,7 +51,7 @@ export function useShutdownFixture(): Fixture {
     start: (args: string[]) => Program = (args) => Program.spawn(process.execPath, args, {}),
   ): Promise<Application> {
     started += 1;
-    const identity = `application-${String(started)}`;
+    const identity = `application-${started}`;
     const program = start([APPLICATION, directory('kubeconfig'), identity, option]);
     const left = (): string[] =>
       server.handler.store

@@ -35,7 +35,7 @@ async function start(
   const { cluster, namespace, file } = fixture();
   const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
   const kubeconfig = await readFile(cluster.kubeconfigPath, 'utf8');
-  const url = `https://127.0.0.1:${String(proxy.port)}`;
+  const url = `https://127.0.0.1:${proxy.port}`;
   const waitersBefore = await fixture().waiters(LOCK);
   const flags = ['-n', namespace, '--ttl', expires ? '10s' : '10m'];
   const command = Command.start(

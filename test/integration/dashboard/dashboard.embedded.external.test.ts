@@ -473,7 +473,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await open('database');
     await page.getByText('458752').waitFor();
     await page.getByText('No waiters.').waitFor();
-    for (let count = 1; count <= 22; count += 1) await lockingPod(`backup-${String(count)}`, GATED);
+    for (let count = 1; count <= 22; count += 1) await lockingPod(`backup-${count}`, GATED);
     await page.getByText('1–20 of 22').waitFor();
     expect(await page.locator('main').innerText()).not.toMatch(/24855|Request release/);
     await page.getByRole('button', { name: 'Next' }).click();
@@ -668,7 +668,7 @@ needs(BROWSER).describe('the dashboard', () => {
   });
 
   it('stays usable while more actions wait than a browser has connections, and then shows the result', async () => {
-    const names = Array.from({ length: 7 }, (_, number) => `leader-${String(number)}`);
+    const names = Array.from({ length: 7 }, (_, number) => `leader-${number}`);
     const times = { acquireTime: minutesAgo(0), renewTime: minutesAgo(0) };
     const spec = { holderIdentity: 'frozen', leaseDurationSeconds: 3_600, ...times };
     const dialog = page.getByRole('dialog');
@@ -737,7 +737,7 @@ needs(BROWSER).describe('the dashboard', () => {
 
   it('moves from the search into the list by keyboard, and keeps the focused row below the header', async () => {
     const first = await client('first');
-    const names = Array.from({ length: 40 }, (_, number) => `order-${String(number + 10)}`);
+    const names = Array.from({ length: 40 }, (_, number) => `order-${number + 10}`);
     await Promise.all(names.map((name) => first.lock(name).acquire()));
     await page.getByRole('button', { name: 'Locks 40' }).waitFor();
     const focused = (name: string) => page.locator('a:focus', { hasText: name });
@@ -783,7 +783,7 @@ needs(BROWSER).describe('the dashboard', () => {
 
   it('restores the scroll position and the focus on the way back from a lock', async () => {
     const first = await client('first');
-    const names = Array.from({ length: 80 }, (_, number) => `order-${String(number + 10)}`);
+    const names = Array.from({ length: 80 }, (_, number) => `order-${number + 10}`);
     await Promise.all(names.map((name) => first.lock(name).acquire()));
     await page.getByRole('button', { name: 'Locks 80' }).waitFor();
     await page.evaluate('scrollTo(0, 2000)');
@@ -1137,7 +1137,7 @@ needs(BROWSER).describe('the dashboard', () => {
     'does not move the row under the mouse pointer when a problem appears above a list of %i rows',
     async (count) => {
       const first = await client('first');
-      const names = Array.from({ length: count }, (_, number) => `order-${String(number + 10)}`);
+      const names = Array.from({ length: count }, (_, number) => `order-${number + 10}`);
       await Promise.all(names.map((name) => first.lock(name).acquire()));
       const row = page.getByRole('link', { name: 'order-12', exact: true });
       await row.hover();

@@ -249,7 +249,7 @@ test('doctor fails for a missing kubeconfig, a missing namespace, an unreachable
   expect(missing.at(-1)).toMatchObject({ check: 'configuration', level: 'bad' });
   const absent = await findings(1, '-n', 'absent');
   expect(absent.at(-1)).toMatchObject({ check: 'namespace', level: 'bad' });
-  const nobody = `https://127.0.0.1:${String(await freePort())}`;
+  const nobody = `https://127.0.0.1:${await freePort()}`;
   const elsewhere = cluster.kubeconfig().replace(cluster.url, nobody);
   const unreachable = await findings(1, '--kubeconfig', await fixture().file(elsewhere));
   expect(unreachable.at(-1)).toMatchObject({ check: 'reachable', level: 'bad' });

@@ -137,7 +137,7 @@ test('elect --http prints a one-line error if the address is in use', async () =
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const ended = await fixture().run('elect', 'nothing', '--http', `127.0.0.1:${String(port)}`);
+  const ended = await fixture().run('elect', 'nothing', '--http', `127.0.0.1:${port}`);
   server.close();
   expect(ended).toMatchObject({ code: 71, output: '' });
   expect(ended.errors).toMatch(/^leasehold: cannot listen on this address .*EADDRINUSE.*\n$/);

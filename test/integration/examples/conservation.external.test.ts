@@ -19,8 +19,7 @@ async function runWithFaults(
   for (const point of points) {
     for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
       // Shops with the same name have the same buyers. So some buyers retry elsewhere, and others never return.
-      const name =
-        signal === 'SIGKILL' ? `killed-${String(victims.length)}` : random.pick(['a', 'b']);
+      const name = signal === 'SIGKILL' ? `killed-${victims.length}` : random.pick(['a', 'b']);
       victims.push(
         await recipe.start(name, { ...point, signal, occurrence: random.pick([1, 2, 3]) }),
       );
@@ -41,7 +40,7 @@ function payingBuyers(lines: readonly string[]): (string | undefined)[] {
   return [...charges.values()];
 }
 
-needs(POSTGRES).describe(`recipes under random input and crashes, seed ${String(SEED)}`, () => {
+needs(POSTGRES).describe(`recipes under random input and crashes, seed ${SEED}`, () => {
   const setUp = useRecipes();
 
   test.concurrent('every transfer ends, and every balance matches the journals', async () => {

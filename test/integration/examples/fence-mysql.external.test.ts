@@ -244,7 +244,7 @@ function defineTests(product: string, installation: Installation): void {
       writePrice('81252', 'app');
       const running = connect();
       const transaction = (balance: number): string => `begin; execute fence using @token;
-        update account set balance = ${String(balance)}; commit; select 'has', balance from account;\n`;
+        update account set balance = ${balance}; commit; select 'has', balance from account;\n`;
       running.write(`prepare fence from "call leasehold_fence('account-1', ?)"; set @token = 7;
         ${transaction(2)}`);
       await running.printed(/has\t2/);

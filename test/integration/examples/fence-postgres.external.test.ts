@@ -21,8 +21,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
 
   let server: PeerServer;
   let databases = 0;
-  const url = (database = `shop${String(databases)}`): string =>
-    `postgres://postgres@127.0.0.1:${String(server.port)}/${database}`;
+  const url = (database = `shop${databases}`): string =>
+    `postgres://postgres@127.0.0.1:${server.port}/${database}`;
 
   beforeAll(async () => {
     server = await startPostgres();
@@ -30,7 +30,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
   afterAll(() => server[Symbol.asyncDispose]());
   beforeEach(() => {
     databases += 1;
-    pipe('psql', [url('postgres')], `create database shop${String(databases)}`);
+    pipe('psql', [url('postgres')], `create database shop${databases}`);
   });
 
   async function connect(options?: string): Promise<Client> {
@@ -94,7 +94,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
         await before.query('rollback');
       } else {
         await expect(late).rejects.toThrow(
-          `stale fencing token ${String(token)}: ${String(token + 12n)} has been used since (lock prices)`,
+          `stale fencing token ${token}: ${token + 12n} has been used since (lock prices)`,
         );
         await before.query('rollback');
       }

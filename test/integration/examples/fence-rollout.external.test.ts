@@ -17,7 +17,7 @@ needs(POSTGRES).describe('PostgreSQL', () => {
     await using server = await startPostgres();
     const options = [
       '--host=127.0.0.1',
-      `--port=${String(server.port)}`,
+      `--port=${server.port}`,
       '--tuples-only',
       '--set=ON_ERROR_STOP=1',
     ];
@@ -109,6 +109,6 @@ function transactionOf(dialect: Dialect): string {
 
 function findInStep(step: number, pattern: RegExp): RegExpExecArray {
   const match = pattern.exec(readPage(GUIDE).split(/^\d\. /m)[step] ?? '');
-  if (!match) throw new Error(`step ${String(step)} of ${GUIDE} does not match ${String(pattern)}`);
+  if (!match) throw new Error(`step ${step} of ${GUIDE} does not match ${String(pattern)}`);
   return match;
 }

@@ -19,7 +19,7 @@ const fixture = useFixture();
 /** More than the concurrency of one worker, so that a second consumer would get some. */
 const BATCH = 8;
 
-const urlOf = ({ port }: { port: number }) => `redis://127.0.0.1:${String(port)}`;
+const urlOf = ({ port }: { port: number }) => `redis://127.0.0.1:${port}`;
 
 async function setUp(file: string) {
   const stage = await Stage.start();
@@ -69,7 +69,7 @@ async function setUp(file: string) {
     /** Returns the replicas that take part in a new batch of jobs. */
     async consumers(attempts = 1): Promise<string[]> {
       const batch = crypto.randomUUID();
-      const numbers = Array.from({ length: BATCH }, (_, index) => `${batch}-${String(index)}`);
+      const numbers = Array.from({ length: BATCH }, (_, index) => `${batch}-${index}`);
       const jobs = await queue.addBulk(
         numbers.map((number) => ({
           name: 'ship',

@@ -77,7 +77,7 @@ export async function startServer(installation: Installation): Promise<PeerServe
       ...options,
       `--socket=${join(directory, 'socket')}`,
       '--bind-address=127.0.0.1',
-      `--port=${String(port)}`,
+      `--port=${port}`,
     ],
     () => isReady(installation, port),
   );
@@ -90,5 +90,5 @@ export function isReady({ client }: Installation, port: number): boolean {
 }
 
 export function clientOptions(port: number, user = 'root'): string[] {
-  return ['--no-defaults', '--host=127.0.0.1', `--port=${String(port)}`, `--user=${user}`];
+  return ['--no-defaults', '--host=127.0.0.1', `--port=${port}`, `--user=${user}`];
 }

@@ -15,7 +15,7 @@ const UNSENT = 'select id from invoice where sent_at is null order by id';
 
 async function listen(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  return `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 async function startMail(recipe: Recipe, rejectedKey?: string): Promise<Server> {
@@ -138,7 +138,7 @@ needs(REDIS).test(
   'bullmq reports a stale token, and stores the report after the reset',
   async () => {
     await using stage = await Stage.start();
-    const REDIS_URL = `redis://127.0.0.1:${String(stage.use(await startRedis()).port)}`;
+    const REDIS_URL = `redis://127.0.0.1:${stage.use(await startRedis()).port}`;
     // The client retries until Redis accepts connections.
     const redis = new Redis(REDIS_URL, { maxRetriesPerRequest: null }).on('error', () => undefined);
     using _connection = { [Symbol.dispose]: () => redis.disconnect() };

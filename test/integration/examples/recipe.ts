@@ -35,7 +35,7 @@ export class Recipe implements AsyncDisposable {
   constructor(name: string, stage: Stage, port: number) {
     this.#directory = new URL(`${name}/`, EXAMPLES);
     this.#stage = stage;
-    this.#server = `postgres://postgres@127.0.0.1:${String(port)}`;
+    this.#server = `postgres://postgres@127.0.0.1:${port}`;
   }
 
   /** Creates a database, whose URL the processes get in `variable`. */

@@ -39,7 +39,7 @@ async function startServer(
     server.pipe(socket).pipe(server);
   });
   await once(gate.listen(0, '127.0.0.1'), 'listening');
-  const address = `127.0.0.1:${String((gate.address() as AddressInfo).port)}`;
+  const address = `127.0.0.1:${(gate.address() as AddressInfo).port}`;
   let KUBECONFIG = fixture().cluster.kubeconfigPath;
   if (pod !== undefined) {
     outside.forwarding.ports.set(`${pod}:${address.split(':')[1] ?? ''}`, port);

@@ -26,9 +26,9 @@ async function startServer(): Promise<{ program: Program; server: number }> {
 }
 
 function allServedBy(count: number): Promise<unknown> {
-  return eventually(`all partitions served by ${String(count)} servers`, async () => {
+  return eventually(`all partitions served by ${count} servers`, async () => {
     const { output } = await fixture().run('ls');
-    return new RegExp(`^orders +serving +${String(count)} +16 of 16$`, 'm').test(output);
+    return new RegExp(`^orders +serving +${count} +16 of 16$`, 'm').test(output);
   });
 }
 
@@ -79,7 +79,7 @@ test('a second signal kills an unresponsive lock server', async () => {
 
 test('a lock server shuts down gracefully if its supervisor is killed', async () => {
   const { program, server } = await startServer();
-  const environment = readFileSync(`/proc/${String(server)}/environ`, 'utf8');
+  const environment = readFileSync(`/proc/${server}/environ`, 'utf8');
   expect(await program.end('SIGKILL')).toMatchObject({ signal: 'SIGKILL' });
   await eventually('the end of the server', () => !isAlive(server));
   expect((await fixture().run('ls', '--kind', 'session')).output).toBe('');

@@ -8,7 +8,7 @@ const fixture = useFixture();
 
 test('a lock server outside the cluster that cannot reach its peers in Pods exits without taking partitions', async () => {
   const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
-  const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
+  const address = ['--advertise', `127.0.0.1:${await freePort()}`];
   // Give the server in the Pod a short TTL, to keep the test fast. The server outside the cluster keeps trying to
   // connect for the length of that TTL before it gives up.
   const inPod = fixture().serve('orders', '--ttl', '5s', ...address, '--kubeconfig', kubeconfig);

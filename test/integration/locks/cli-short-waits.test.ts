@@ -7,7 +7,7 @@ const fixture = useFixture();
 /** Creates a lock whose holder's session was deleted with its Pod. */
 async function orphanedLock(name: string, ttlSeconds: number): Promise<void> {
   const { cluster, namespace } = fixture();
-  const entry = `v=1 session=gone-00000000 uid=00000000-0000-0000-0000-000000000000 ttl=${String(ttlSeconds)} mode=exclusive`;
+  const entry = `v=1 session=gone-00000000 uid=00000000-0000-0000-0000-000000000000 ttl=${ttlSeconds} mode=exclusive`;
   await cluster.expect('POST', leasePath(namespace), {
     apiVersion: 'coordination.k8s.io/v1',
     kind: 'Lease',

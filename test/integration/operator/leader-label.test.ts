@@ -53,7 +53,7 @@ async function writeEndpoints(method: 'POST' | 'PUT', uids: readonly string[]): 
     metadata: { name: 'leader-1', labels: { 'kubernetes.io/service-name': 'leader' } },
     addressType: 'IPv4',
     endpoints: uids.map((uid, at) => ({
-      addresses: [`10.0.0.${String(at + 1)}`],
+      addresses: [`10.0.0.${at + 1}`],
       conditions: { ready: true },
       targetRef: { kind: 'Pod', uid },
     })),

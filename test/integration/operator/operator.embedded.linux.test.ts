@@ -40,7 +40,7 @@ beforeEach(async () => {
 });
 
 describe('leasehold operator', () => {
-  test(`tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MAX_MEBIBYTES)} MiB, and sends no unnecessary requests`, async () => {
+  test(`tracks ${SESSIONS} sessions, ${LOCKS} locks and ${PODS} Pods within ${MAX_MEBIBYTES} MiB, and sends no unnecessary requests`, async () => {
     populate(server.handler.store);
     const kubeconfig = directory('kubeconfig');
     await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
@@ -53,15 +53,15 @@ describe('leasehold operator', () => {
     const metrics = async (): Promise<string> =>
       (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     await eventually('the first sweep', async () => {
-      return (await metrics()).includes(`leasehold_sessions{state="live"} ${String(SESSIONS)}`);
+      return (await metrics()).includes(`leasehold_sessions{state="live"} ${SESSIONS}`);
     });
     await eventually('the look at the Leases of others', () => {
       return served.some((request) => request.includes('%21leasehold.dev'));
     });
     const text = await metrics();
     const labels = `namespace="${NAMESPACE}",lock_namespace="${NAMESPACE}"`;
-    expect(text).toContain(`leasehold_locks{${labels}} ${String(LOCKS)}`);
-    expect(text).toContain(`leasehold_pods ${String(PODS)}`);
+    expect(text).toContain(`leasehold_locks{${labels}} ${LOCKS}`);
+    expect(text).toContain(`leasehold_pods ${PODS}`);
 
     const before = served.length;
     const { store } = server.handler;
@@ -95,7 +95,7 @@ describe('leasehold operator', () => {
       return answered <= length && length <= total(counts);
     });
 
-    const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
+    const status = readFileSync(`/proc/${operator.pid}/status`, 'latin1');
     const mebibytes = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024;
     process.stdout.write(`resident, from the sources: ${mebibytes.toFixed(0)} MiB\n`);
     expect(mebibytes).toBeLessThan(MAX_MEBIBYTES);

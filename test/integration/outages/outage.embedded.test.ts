@@ -14,7 +14,7 @@ async function behindProxy() {
   const server = await ApiServer.start();
   const proxy = await FaultProxy.start([Number(new URL(server.url).port)]);
   const direct = clusterOf(server);
-  const access = { ...direct.access, server: `https://127.0.0.1:${String(proxy.port)}` };
+  const access = { ...direct.access, server: `https://127.0.0.1:${proxy.port}` };
   const transport = new Transport(access, direct.clock);
   const open = () => Promise.resolve({ ...direct, access, transport });
   const client = await connectTo(open, { ttl: '5m', onEvent: () => undefined });

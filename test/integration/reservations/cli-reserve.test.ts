@@ -132,7 +132,7 @@ async function failingAfterConversion(): Promise<string> {
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void proxy.close());
   const { port } = proxy.address() as AddressInfo;
-  return file(cluster.kubeconfig().replace(cluster.url, `http://127.0.0.1:${String(port)}`));
+  return file(cluster.kubeconfig().replace(cluster.url, `http://127.0.0.1:${port}`));
 }
 
 test('after an unknown outcome, the advised command ends the reservation', LONG, async () => {

@@ -53,7 +53,7 @@ async function trigger(flags: TriggerFlags) {
 }
 
 test('--all-unfinished queues the failed tick of a CronJob, and names the command that calls it', async () => {
-  const job = await failedJob(`nightly-report-${String(Math.floor(Date.now() / 60_000))}-x2kq4`);
+  const job = await failedJob(`nightly-report-${Math.floor(Date.now() / 60_000)}-x2kq4`);
   const { code, said, reported } = await trigger({ allUnfinished: true });
   expect(code).toBe(0);
   expect(said).toMatch(/kubectl create job nightly-report-\w+ --from=cronjob\/nightly-report -n /);

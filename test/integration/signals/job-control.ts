@@ -55,8 +55,8 @@ export function jobControl(shells: Shells): void {
 
   // 148 is also the status of a suspended job.
   test.concurrent.for([5, 148])('a command can exit with %d in the background', async (code) => {
-    const lock = `bg-${String(code)}`;
-    using terminal = await open(`${exec(lock)} tool ${String(code)}`);
+    const lock = `bg-${code}`;
+    using terminal = await open(`${exec(lock)} tool ${code}`);
     const { tool, leasehold } = await terminal.untilToolStarts();
     await moveToBackground(terminal, tool);
     await terminal.openGate();
@@ -64,7 +64,7 @@ export function jobControl(shells: Shells): void {
     await terminal.expectPrompt();
     // A shell reports the end of a job at the latest before its next prompt.
     await terminal.expectPrompt();
-    expect(terminal.output).toMatch(new RegExp(`(Exit |exit |Done\\()${String(code)}`));
+    expect(terminal.output).toMatch(new RegExp(`(Exit |exit |Done\\()${code}`));
     expect(await fixture().lease(lock)).toBeUndefined();
   });
 

@@ -19,7 +19,7 @@ export const MATRIX_NEEDS = [TERMINAL, installed('bash'), installed('curl')];
 type Outcome = 'kept' | 'passed on' | 'overlap';
 
 const TTL_MS = 6_000;
-const TTL = `${String(TTL_MS)}ms`;
+const TTL = `${TTL_MS}ms`;
 const TERM = { leaseDuration: TTL, renewDeadline: '4500ms', retryPeriod: '1s' };
 /** The grace period of a runner. It exceeds the second after which leasehold begins to wait for a cleanup. */
 const GRACE_MS = 1_500;
@@ -118,7 +118,7 @@ export function useMatrix(): (cell: Cell) => Promise<Outcome> {
   }
 
   return async (cell) => {
-    const lock = `cell-${String((count += 1))}`;
+    const lock = `cell-${(count += 1)}`;
     const home = await mkdtemp(join(fixture().directory, 'cell-'));
     const processes = new OwnProcesses(home);
     const done = new AbortController();

@@ -201,19 +201,19 @@ export class Terminal implements Disposable {
 }
 
 export async function untilDead(id: number): Promise<void> {
-  await eventually(`the exit of process ${String(id)}`, () => !isAlive(id));
+  await eventually(`the exit of process ${id}`, () => !isAlive(id));
 }
 
 export async function untilRunning(id: number): Promise<void> {
-  await eventually(`process ${String(id)} to run`, () => liveProcess(id)?.isStopped === false);
+  await eventually(`process ${id} to run`, () => liveProcess(id)?.isStopped === false);
 }
 
 export async function untilSuspended(id: number): Promise<void> {
-  await eventually(`process ${String(id)} to stop`, () => liveProcess(id)?.isStopped);
+  await eventually(`process ${id} to stop`, () => liveProcess(id)?.isStopped);
 }
 
 async function untilInForeground(id: number): Promise<void> {
-  await eventually(`process ${String(id)} to get the terminal`, () => {
+  await eventually(`process ${id} to get the terminal`, () => {
     const one = liveProcess(id);
     return one && one.group === one.foregroundGroup;
   });

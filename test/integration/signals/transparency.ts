@@ -33,7 +33,7 @@ const ENTRIES = {
 const CTRL_BACKSLASH = '\u001c';
 const WORK = 'echo "working $$"; exec sleep 1000';
 const handling = (code: number): string =>
-  `trap "exit ${String(code)}" INT; echo "working $$"; while :; do sleep 0.05; done`;
+  `trap "exit ${code}" INT; echo "working $$"; while :; do sleep 0.05; done`;
 
 /** @param under - the words before the command */
 type Play = (terminal: Terminal, under: string) => Promise<unknown>;
@@ -54,7 +54,7 @@ function useCases(shells: Shells) {
   const compare = (title: string, expected: unknown, play: Play): void => {
     describe(title, () => {
       test.concurrent.for(Object.entries(ENTRIES))('%s', async ([entry, wordsOf]) => {
-        const lock = `same-${String((count += 1))}`;
+        const lock = `same-${(count += 1)}`;
         using terminal = await open();
         expect(await play(terminal, wordsOf(lock)), terminal.output).toEqual(expected);
         if (entry === 'bare') return;
@@ -266,7 +266,7 @@ export function transparency(): void {
   test.concurrent.for(['exec awaited -- true', 'reserve awaited --owner next'])(
     'Ctrl-C ends a script that waits in `leasehold %s`',
     async (words) => {
-      const lock = `awaited-${String((count += 1))}`;
+      const lock = `awaited-${(count += 1)}`;
       expect(await fixture().run('reserve', lock, '--owner', 'first')).toMatchObject({ code: 0 });
       using terminal = await open();
       await startScript(terminal, 'bash', `leasehold ${words.replace('awaited', lock)}`);
@@ -344,7 +344,7 @@ export function transparency(): void {
   compare(
     'so does a nested job under nohup',
     'survived',
-    hangingUp((job) => `nohup ${ENTRIES.exec(`outer-${String((count += 1))}`)} ${job} &`),
+    hangingUp((job) => `nohup ${ENTRIES.exec(`outer-${(count += 1)}`)} ${job} &`),
   );
   compare(
     'so does a step in the foreground of a script that ignores SIGHUP',
@@ -359,7 +359,7 @@ export function transparency(): void {
   compare(
     'so does a nested command in the foreground',
     '',
-    hangingUp((job) => `${ENTRIES.exec(`outer-${String((count += 1))}`)} ${job}`),
+    hangingUp((job) => `${ENTRIES.exec(`outer-${(count += 1)}`)} ${job}`),
   );
 
   for (const [redirection, terminals] of [
@@ -391,7 +391,7 @@ export function transparency(): void {
     'Ctrl-Z does not suspend `exec %s` in a script that ignores it',
     async (redirection) => {
       using terminal = await open();
-      const under = ENTRIES.exec(`ignored-${String((count += 1))}`);
+      const under = ENTRIES.exec(`ignored-${(count += 1)}`);
       await startScript(terminal, 'bash', `trap '' TSTP\n${under} tool 7 ${redirection}`);
       await terminal.shows(/tool \d+ started/);
       await terminal.press(CTRL_Z);

@@ -52,7 +52,7 @@ async function expectCleanupOutlastsDaemon(program: Program): Promise<void> {
   const id = await cancel(program);
   await eventually('the end of the daemon', () => !isAlive(daemon));
   expect((await fixture().mustLease('deploy')).spec?.holderIdentity).toBeTruthy();
-  await program.printedToStderr(new RegExp(`PID ${String(id)}\\)`));
+  await program.printedToStderr(new RegExp(`PID ${id}\\)`));
   await finishCleanup();
   const { code, output } = await program.finished;
   expect(code).toBe(143);
@@ -82,8 +82,8 @@ onlyIf(process.platform === 'linux').describe('if SIGTERM kills a script', () =>
       const program = start(await tool(), ['--cleanup-timeout', '5s']);
       const id = await cancel(program);
       const { code, output, errors } = await program.finished;
-      expect({ code, output }).toEqual({ code: 143, output: `tool ${String(id)}\nSIGTERM\n` });
-      expect(errors).toContain(`(PID ${String(id)}): to wait longer, raise --cleanup-timeout`);
+      expect({ code, output }).toEqual({ code: 143, output: `tool ${id}\nSIGTERM\n` });
+      expect(errors).toContain(`(PID ${id}): to wait longer, raise --cleanup-timeout`);
       expect(isAlive(id)).toBe(false);
     });
 

@@ -22,7 +22,7 @@ onlyIf(process.platform === 'linux').describe('a nested call', () => {
     const program = start(`${verb} x`, `${call(`${verb} x`)} echo ran; echo "code $?"`);
     const { output, errors } = await program.finished;
     expect(output).toBe('code 70\n');
-    expect(errors).toContain(`x is held by the enclosing ${verb} (PID ${String(program.pid)})`);
+    expect(errors).toContain(`x is held by the enclosing ${verb} (PID ${program.pid})`);
   });
 
   test('fails through another lock in between', async () => {

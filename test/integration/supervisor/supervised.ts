@@ -30,9 +30,9 @@ const held = await Promise.all(
 const [first] = held;
 if (election !== undefined) {
   const term = await clients[0]?.election(election).acquire();
-  print(`leading ${String(term?.fence ?? 0)}`);
+  print(`leading ${term?.fence ?? 0}`);
 }
-print(`held ${String(process.pid)} ${String(first?.fence ?? 0)}`);
+print(`held ${process.pid} ${first?.fence ?? 0}`);
 // Exit eventually, in case a failed test leaves this process running. The delay is longer than any test.
 setTimeout(() => process.exit(1), 600_000);
 

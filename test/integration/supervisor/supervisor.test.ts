@@ -175,7 +175,7 @@ describe('when the application dies, leasehold run', () => {
   test('frees 100 locks in each of two namespaces', { tags: 'long' }, async () => {
     const second = await cluster.createNamespace();
     await applicationKubeconfig(cluster, second);
-    const locks = Array.from({ length: 100 }, (_, index) => `many-${String(index)}`);
+    const locks = Array.from({ length: 100 }, (_, index) => `many-${index}`);
     const program = run(application('live', ...locks), { NAMESPACES: `${namespace} ${second}` });
     const { pid } = await holding(program);
     process.kill(pid, 'SIGKILL');
@@ -244,7 +244,7 @@ describe('leasehold run revokes nothing', () => {
   test('if `leasehold run` is killed while the application keeps running', async () => {
     const program = run(application('live', 'orphaned'));
     const { pid } = await holding(program);
-    const environment = await readFile(`/proc/${String(pid)}/environ`, 'utf8').catch(() => '');
+    const environment = await readFile(`/proc/${pid}/environ`, 'utf8').catch(() => '');
     program.child.kill('SIGKILL');
     await eventually('the end of leasehold run', () => program.child.signalCode !== null);
     expect(isAlive(pid)).toBe(true);
@@ -261,7 +261,7 @@ describe('when the API server is unreachable, leasehold run', () => {
   async function cutOff(lock: string): Promise<{ program: Program; reconnect: () => void }> {
     const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
     onTestFinished(() => proxy.close());
-    const url = `https://127.0.0.1:${String(proxy.port)}`;
+    const url = `https://127.0.0.1:${proxy.port}`;
     const text = await readFile(kubeconfig, 'utf8');
     await writeFile(directory(lock), text.replaceAll(cluster.url, url));
     const program = run(application('live', lock), { KUBECONFIG: directory(lock) });

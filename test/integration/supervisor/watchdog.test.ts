@@ -96,6 +96,6 @@ test('Ctrl-Z suspends both exec and the command, and SIGCONT resumes both', asyn
   );
   const ticks = program.output.split('\n').length;
   program.child.kill('SIGCONT');
-  await program.printed(new RegExp(`tick ${String(ticks + 3)}\n`));
+  await program.printed(new RegExp(`tick ${ticks + 3}\n`));
   expect(await program.end()).toMatchObject({ code: 143 });
 });

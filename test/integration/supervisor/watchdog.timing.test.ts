@@ -29,7 +29,7 @@ async function startStubborn(
   lock: string,
   ttlMs = TTL_MS,
 ): Promise<{ program: Program; ids: number[] }> {
-  const ttl = `${String(ttlMs)}ms`;
+  const ttl = `${ttlMs}ms`;
   const program = fixture().start('exec', lock, '--ttl', ttl, '--', 'sh', '-c', STUBBORN);
   const [, command, child] = await program.printed(/pid (\d+) (\d+)\n/);
   return { program, ids: [Number(command), Number(child)] };
@@ -84,7 +84,7 @@ test.each([
 ] as const)(
   '%s does not run the SIGTERM handler of a command that was frozen until after a takeover (%s wakes up first)',
   async (verb, first) => {
-    const ttl = `${String(SHORT_TTL_MS)}ms`;
+    const ttl = `${SHORT_TTL_MS}ms`;
     const times = {
       exec: ['--ttl', ttl],
       elect: ['--lease-duration', ttl, '--renew-deadline', '5s', '--retry-period', '500ms'],

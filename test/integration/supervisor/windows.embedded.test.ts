@@ -18,7 +18,7 @@ function start(command: string, ...words: readonly string[]): Program {
 /** Returns an environment with `npm.cmd`, and a fake cmd.exe that prints its arguments and exits with this code. */
 async function withBatchFile(code: number): Promise<Record<string, string>> {
   const comspec = directory('cmd.exe');
-  await writeFile(comspec, `#!/bin/sh\necho "$@" >&2\nexit ${String(code)}\n`, { mode: 0o755 });
+  await writeFile(comspec, `#!/bin/sh\necho "$@" >&2\nexit ${code}\n`, { mode: 0o755 });
   await writeFile(directory('npm.cmd'), '');
   // Only one extension, because cross-spawn splits the list by the delimiter of the real platform.
   return { ...AS_ON_WINDOWS, comspec, TEMP: directory(), PATH: directory(), PATHEXT: '.cmd' };

@@ -5,7 +5,7 @@ import type { ClusterConnection } from '../../../harness/cluster/access.ts';
 /** The file in which vitest's main process stores the connection data of the embedded API server. */
 export const embeddedConnectionPath = join(
   tmpdir(),
-  `leasehold-embedded-${String(process.pid)}`,
+  `leasehold-embedded-${process.pid}`,
   'connection.json',
 );
 

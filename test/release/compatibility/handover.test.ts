@@ -57,7 +57,7 @@ describe.for(BOTH_WAYS)(
     });
 
     it('after a lock server crashes, its successor waits for the clients that are listed in the Lease', async () => {
-      const ttl = ['--ttl', `${String(TTL_SECONDS)}s`];
+      const ttl = ['--ttl', `${TTL_SECONDS}s`];
       const crashing = await cluster.serveLocks(from, ...ttl);
       const [holder, waiter] = await Promise.all([
         cluster.joinServed(from, 'holder', TTL_SECONDS),

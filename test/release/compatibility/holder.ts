@@ -7,4 +7,4 @@ const [library = '', name = ''] = process.argv.slice(2);
 const { connect } = (await import(library)) as typeof Library;
 const client = await connect({ ttl: '1h' });
 const { fence } = await client.lock(name).acquire();
-process.stdout.write(`process ${String(process.pid)} holds ${name} with fence ${String(fence)}\n`);
+process.stdout.write(`process ${process.pid} holds ${name} with fence ${fence}\n`);

@@ -101,7 +101,7 @@ export class MixedCluster implements AsyncDisposable {
     how: Pick<ApplicationSettings, 'lockServers' | 'restAfter' | 'pod'> = {},
   ): Promise<Application> {
     // Add a number to make the name unique, because an earlier process may have had the same identity.
-    const process = `${identity}.${String(this.#histories.length)}`;
+    const process = `${identity}.${this.#histories.length}`;
     const history = join(this.directory, `${process}.jsonl`);
     this.#histories.push({ process, history });
     const hasLongTerms = ttlSeconds >= LONG_TTL_SECONDS;

@@ -12,7 +12,7 @@ export async function mixedCrowd(
   const clients = [];
   for (let index = 0; index < size / 2; index += 1) {
     for (const [version, { connect }] of Object.entries({ released, current })) {
-      const identity = `${version}-${String(index)}`;
+      const identity = `${version}-${index}`;
       const client = await connect({ ...(await optionsOf(identity)), identity, ttl: LONG_TTL });
       onTestFinished(() => client.close());
       clients.push(client);

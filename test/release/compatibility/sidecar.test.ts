@@ -133,7 +133,7 @@ it("the sidecar's responses for a leader and a follower have all fields of the r
   for (const [leader, follower] of BOTH_WAYS) {
     const request = `GET /leader/led-by-${leader}`;
     const untilStatus = (version: Version, status: number): Promise<Exchange> =>
-      eventually(`${String(status)} from the ${version} sidecar`, async () => {
+      eventually(`${status} from the ${version} sidecar`, async () => {
         const one = await exchange(version, request);
         // Retry until the response names a leader. The sidecar does not know the leader until it has read the Lease.
         const isKnown = JSON.stringify(one.body).includes(hostname());

@@ -18,7 +18,7 @@ it('processes of the current and the released version alternate as lock holders 
   ]);
   let fence = 0n;
   for (const round of [1, 2]) {
-    const lock = `turn ${String(round)}`;
+    const lock = `turn ${round}`;
     const first = await resting.call('lock', lock);
     expect(first).toBeGreaterThan(fence);
     const next = old.call('lock', lock);

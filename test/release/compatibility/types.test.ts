@@ -98,7 +98,7 @@ it("the released version's code samples and examples compile against the current
     return [...text.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block = ''], at) => {
       // A guide may import the files of the example with the same name.
       const folder = block.includes("from './") ? join('examples', basename(page, '.md')) : '';
-      const file = join(directory, folder, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
+      const file = join(directory, folder, `${page.replace(/\W+/g, '-')}-${at}.ts`);
       // The `export` turns the file into a module. Its names then do not clash with the names in other code blocks.
       writeFileSync(file, `${block}\nexport {};\n`);
       return file;

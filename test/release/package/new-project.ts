@@ -27,7 +27,7 @@ export function compileInNewProject(directory: string, installed: string, run: R
   const exclude = ['docs/reference/library*.md'];
   const programs = globSync(['README.md', 'docs/**/*.md'], { cwd: ROOT, exclude }).flatMap((page) =>
     [...blocksOf(readFileSync(join(ROOT, page), 'utf8'))].map((text, index) => ({
-      name: `${page.replace(/\W+/g, '-')}-${String(index)}.ts`,
+      name: `${page.replace(/\W+/g, '-')}-${index}.ts`,
       text,
     })),
   );

@@ -22,7 +22,7 @@ const directory = useDirectory();
 useCleanEnvironment();
 
 function create(major: number): KubeConfig {
-  const clientNode = load(`client-node-${String(major)}`) as { KubeConfig: typeof KubeConfig };
+  const clientNode = load(`client-node-${major}`) as { KubeConfig: typeof KubeConfig };
   return new clientNode.KubeConfig();
 }
 

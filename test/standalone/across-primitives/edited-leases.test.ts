@@ -251,7 +251,7 @@ describe('after manual edits and restores', () => {
     await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
     for (let before = 0; before < 9; before += 1) {
-      void rejection(world.process(`w${String(before)}`).acquire('x', { timeout: 5_000 }));
+      void rejection(world.process(`w${before}`).acquire('x', { timeout: 5_000 }));
     }
     await time.advance(1_000);
     await time.settled(world.process('last').acquire('x'), 3 * TTL);

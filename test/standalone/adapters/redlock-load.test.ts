@@ -62,7 +62,7 @@ describe.each(Object.keys(FAULTS) as Fault[])('given %s', (fault) => {
   ])(
     'calls with %i retries for %i locks send no more than native calls',
     async (retryCount, locks) => {
-      const nameOf = (index: number): string => `lock-${String(index % locks)}`;
+      const nameOf = (index: number): string => `lock-${index % locks}`;
       const native = await measure(fault, ({ leasehold }, index) =>
         leasehold.lock(nameOf(index)).run(() => undefined, { timeout: '2m' }),
       );

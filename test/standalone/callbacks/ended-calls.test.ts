@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { World } from '../support/world/world.ts';
 
-const NAMES = Array.from({ length: 50 }, (_, index) => `order-${String(index)}`);
+const NAMES = Array.from({ length: 50 }, (_, index) => `order-${index}`);
 
 async function start() {
   const world = new World();

@@ -32,7 +32,7 @@ test.each<[string, (client: Leasehold, name: string) => Promise<unknown>]>([
   ['waits for', (client, name) => client.lock(name).acquire()],
 ])('%s many different locks share one listener on the signal of their session', async (_, call) => {
   await using cluster = new TestCluster();
-  const names = Array.from({ length: 50 }, (_, index) => `lock-${String(index)}`);
+  const names = Array.from({ length: 50 }, (_, index) => `lock-${index}`);
   await cluster.settled(cluster.process('holder').leasehold.lockAll(names).acquire());
   const { leasehold } = cluster.process('a');
   const listen = vi.spyOn(AbortSignal.prototype, 'addEventListener');

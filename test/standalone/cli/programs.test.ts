@@ -17,7 +17,7 @@ import { ROOT } from '../../../harness/util/root.ts';
 /** Election names for the fake API server. There are so many that the CLI's output exceeds the buffer of a pipe. */
 const ELECTIONS = Array.from(
   { length: 1_500 },
-  (_, index) => `one-of-the-many-elections-of-a-large-cluster-${String(index)}`,
+  (_, index) => `one-of-the-many-elections-of-a-large-cluster-${index}`,
 );
 const PAGE = 500;
 const AT = '2026-01-02T03:04:05.000000Z';
@@ -53,7 +53,7 @@ beforeEach(async () => {
   requests.length = 0;
   server = createServer(serve);
   files = filesForTest();
-  const url = `http://127.0.0.1:${String(await listen(server))}`;
+  const url = `http://127.0.0.1:${await listen(server)}`;
   const config = {
     clusters: [
       { name: 'wrong', cluster: { server: 'http://127.0.0.1:1' } },

@@ -46,7 +46,7 @@ describe('the identity of a client', () => {
   it('is the hostname and pid outside a cluster, and the hostname alone in a Pod', () => {
     const nameIn = (env: NodeJS.ProcessEnv) =>
       identityOf(env, undefined, elsewhere, undefined).name;
-    expect(nameIn({})).toBe(`${hostname()}-${String(process.pid)}`);
+    expect(nameIn({})).toBe(`${hostname()}-${process.pid}`);
     expect(nameIn({ KUBERNETES_SERVICE_HOST: 'fd00::1' })).toBe(hostname());
   });
 

@@ -21,7 +21,7 @@ const httpError = (status: number): Failed => ({
   sent: true,
   retryAfter: undefined,
   status,
-  error: new Error(`HTTP ${String(status)}`),
+  error: new Error(`HTTP ${status}`),
 });
 
 /**

@@ -93,7 +93,7 @@ function linesOf(group: readonly Occurrence[]): string[] {
   const programs = programsOf(group);
   const subjects = [...Map.groupBy(programs, subjectOf)]
     .sort(([, a], [, b]) => b.length - a.length)
-    .map(([subject, { length }]) => `${subject} (${String(length)})`);
+    .map(([subject, { length }]) => `${subject} (${length})`);
   const size = ({ before, after }: Difference): number => Math.abs(after - before);
   const example = group.reduce((largest, one) => (size(one) > size(largest) ? one : largest));
   const where = `in ${counted(programs.length, 'program')}: ${subjects.join(', ')}`;
@@ -115,5 +115,5 @@ function indented(text: string): string[] {
 }
 
 function textOf({ fact, before, after }: Difference): string {
-  return `${fact}: ${String(before)} -> ${String(after)}`;
+  return `${fact}: ${before} -> ${after}`;
 }

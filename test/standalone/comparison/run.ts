@@ -55,7 +55,7 @@ results.push({ program: 'any program', differences: warnings, violations: [] });
 
 const violating = results.filter(({ violations }) => violations.length > 0).length;
 const report = values.details ? detailsOf(results) : summaryOf(results);
-const totals = `Programs with a difference: ${String(differing)}. With a violation: ${String(violating)}.`;
+const totals = `Programs with a difference: ${differing}. With a violation: ${violating}.`;
 console.log([...report, ...violationsOf(results), '', totals].join('\n'));
 if (violating > 0) process.exitCode = 1;
 

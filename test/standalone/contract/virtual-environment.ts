@@ -53,7 +53,7 @@ export class VirtualEnvironment implements Environment {
 
   async start({ ignoresAbort = false }: ProgramOptions = {}): Promise<Program> {
     this.#count += 1;
-    const process = this.#cluster.process(`program${String(this.#count)}`);
+    const process = this.#cluster.process(`program${this.#count}`);
     const { leasehold } = process;
     const { run, shutDown = () => leasehold.close() } = await this.#entryPoint(
       leasehold,

@@ -14,9 +14,7 @@ const ROUND_TRIP_MS = 160;
 async function holding(holders: number, free: number, processes = 1, world = new World()) {
   const { time, a } = world;
   const spec = { mode: 'permit', of: holders + free, weight: 1 } as const;
-  const owners = Array.from({ length: processes }, (_, index) =>
-    world.process(`p${String(index)}`),
-  );
+  const owners = Array.from({ length: processes }, (_, index) => world.process(`p${index}`));
   const holds: Held[] = [];
   while (holds.length < holders) {
     const owner = must(owners[holds.length % processes]);

@@ -25,8 +25,8 @@ async function fillable() {
      */
     fill: (count: number, seen: number, more = '') => {
       const entries = Array.from({ length: MAX_WAITERS }, (_, index) => {
-        const entry = `${text.replace('v=1', 'v=2')} seen=${String(seen)}${more}`;
-        return [`${QUEUE_PREFIX}0-${String(index)}`, index < count ? entry : null] as const;
+        const entry = `${text.replace('v=1', 'v=2')} seen=${seen}${more}`;
+        return [`${QUEUE_PREFIX}0-${index}`, index < count ? entry : null] as const;
       });
       world.store.editByHand('x', { annotations: Object.fromEntries(entries) });
     },

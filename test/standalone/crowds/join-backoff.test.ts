@@ -81,7 +81,7 @@ class Newcomer {
     if (holder !== 'none')
       annotations[`${HOLDER_PREFIX}0b-1`] = holder === 'creator' ? entry : `${entry} fence=1`;
     for (let index = 1; index <= waiting; index += 1)
-      annotations[`${QUEUE_PREFIX}0a-${String(index)}`] = `${entry} seen=1`;
+      annotations[`${QUEUE_PREFIX}0a-${index}`] = `${entry} seen=1`;
     const labels = { [ROLE_LABEL]: 'lock' };
     return parseRecord({
       metadata: { name: 'x', uid: 'u', resourceVersion: '2', labels, annotations },

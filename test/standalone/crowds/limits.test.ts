@@ -39,7 +39,7 @@ it('a waiter in a crowd watches again outside a full queue, and gets the lock as
   const waiting = b.acquire('x');
   await time.advance(500);
   const text = 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1';
-  const keys = Array.from({ length: 70 }, (_, index) => `${QUEUE_PREFIX}0a-${String(index)}`);
+  const keys = Array.from({ length: 70 }, (_, index) => `${QUEUE_PREFIX}0a-${index}`);
   store.editByHand('x', { annotations: Object.fromEntries(keys.map((key) => [key, text])) });
   await arrivals.end();
   const sent = (await world.sentWithin(8_000)).filter(on('b', undefined, 'x'));
@@ -59,9 +59,9 @@ it('a waiter in a crowd keeps the watch by which a holder in its process notices
   await time.advance(1_500);
   void b.acquire('x', {}, spec);
   for (let index = 0; index < 40; index += 1) {
-    const text = `v=2 session=s${String(index)} uid=u ttl=15 mode=permit weight=1 of=1 seen=1`;
+    const text = `v=2 session=s${index} uid=u ttl=15 mode=permit weight=1 of=1 seen=1`;
     store.editByHand('x', {
-      annotations: { [`${QUEUE_PREFIX}0a-${String(index)}`]: text, ...movedMarks(String(index)) },
+      annotations: { [`${QUEUE_PREFIX}0a-${index}`]: text, ...movedMarks(String(index)) },
     });
     await time.advance(2);
   }

@@ -153,7 +153,7 @@ describe('a release while another caller of the process waits', () => {
     const { world, time, held, requests, queue } = await lastTurn();
     // The simulated processes have no principal, which matches an empty field.
     const entry = `${must(queue()[0]).text.replace('v=1', 'v=2')} principal=`;
-    const keys = Array.from({ length: 8 }, (_, index) => `${QUEUE_PREFIX}z-${String(index)}`);
+    const keys = Array.from({ length: 8 }, (_, index) => `${QUEUE_PREFIX}z-${index}`);
     world.store.editByHand('x', {
       annotations: Object.fromEntries(keys.map((key) => [key, entry])),
     });
@@ -166,7 +166,7 @@ describe('a release while another caller of the process waits', () => {
   it('does not keep a slot in a full queue', { tags: 'long' }, async () => {
     const { world, time, held, waiters } = await lastTurn();
     for (let count = 1; count < MAX_WAITERS; count += 1) {
-      void world.process(`p${String(count)}`).acquire('x');
+      void world.process(`p${count}`).acquire('x');
     }
     await time.advance(500);
     world.injectOnce(on('b', undefined, 'x'), { ...SLOW, there: 1, back: 500 });

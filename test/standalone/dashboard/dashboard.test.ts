@@ -50,7 +50,7 @@ function lock(name: string, holder: [string, number], ...queue: [string, number]
   const entryOf = ([pod, seconds]: [string, number], more = {}) =>
     entry(`${pod}-0a`, { since: ago(seconds), ...more });
   const waiting = queue.map((one, index) => [
-    `queue/0a-${String(index + 2)}`,
+    `queue/0a-${index + 2}`,
     entryOf(one, { seen: index + 1 }),
   ]);
   return lockLease(name, {
@@ -493,7 +493,7 @@ describe('the list', () => {
   });
 
   it('finds a lock by any waiter, and a lock that is only named like a shard', () => {
-    const waiters = Array.from({ length: 60 }, (_, n): [string, number] => [`w${String(n)}`, 5]);
+    const waiters = Array.from({ length: 60 }, (_, n): [string, number] => [`w${n}`, 5]);
     const all = rowsOf(snapshotOf([lock('db.shard-1', ['a', 9], ...waiters)]));
     for (const query of ['w59', 'db.shard-1'])
       expect(search(all, query)).toMatchObject([{ kind: 'lock', name: 'db.shard-1' }]);

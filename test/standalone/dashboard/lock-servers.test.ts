@@ -31,7 +31,7 @@ import {
 function serving(name: string): Lease[] {
   const session = `${name}-0-0a`;
   const { service, shards } = serviceNames(name);
-  const parts = Array.from({ length: 16 }, (_, number) => `${shards}.shard-${String(number)}`);
+  const parts = Array.from({ length: 16 }, (_, number) => `${shards}.shard-${number}`);
   return [
     sessionLease(session),
     lease(service, {

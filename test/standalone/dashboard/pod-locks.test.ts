@@ -62,7 +62,7 @@ function problemsOf(leases: readonly Lease[], ...pods: LockingPod[]) {
 
 function backlog(length: number): LockingPod[] {
   return Array.from({ length }, (_, index) =>
-    pod(`backup-${String(index)}`, { createdAt: AT - 20_000 + index }),
+    pod(`backup-${index}`, { createdAt: AT - 20_000 + index }),
   );
 }
 

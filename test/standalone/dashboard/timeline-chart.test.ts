@@ -44,9 +44,9 @@ describe("the chart of a lock's timeline", () => {
 
   it('draws the last holders, the holder and the next waiters if thousands wait', () => {
     const spans = Array.from({ length: 20 }, (_, age) =>
-      hold(`h${String(age)}`, 100 - age, age === 0 ? null : 101 - age),
+      hold(`h${age}`, 100 - age, age === 0 ? null : 101 - age),
     );
-    const waits = Array.from({ length: 5_000 }, (_, index) => wait(`w${String(index)}`, 90));
+    const waits = Array.from({ length: 5_000 }, (_, index) => wait(`w${index}`, 90));
     expect(lanesOf(spans, waits, 200).join(' ')).toBe('h6 h5 h4 h3 h2 h1 h0 w0 w1 w2 w3 w4');
     expect(layOutChart(spans, waits, 200).isPartial).toBe(true);
   });

@@ -44,7 +44,7 @@ describe('a holder with a TTL of an hour, in a cluster without the operator', ()
   /** Reports that the current run of the container has ended, and that the next one runs or is backing off. */
   async function restart(next: 'running' | 'waiting', exit: object = {}): Promise<void> {
     const terminated = {
-      containerID: `containerd://${String(run.number)}`,
+      containerID: `containerd://${run.number}`,
       exitCode: 1,
       reason: 'Error',
       startedAt: run.startedAt,

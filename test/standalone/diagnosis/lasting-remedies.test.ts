@@ -30,9 +30,9 @@ class BrokenWorkload {
 
   async reconcile(): Promise<void> {
     const minute = Math.floor(Date.parse(world.timestamp) / 60_000);
-    if (this.#isScheduled && !this.#job) this.#createJob(`broken-${String(minute)}`);
+    if (this.#isScheduled && !this.#job) this.#createJob(`broken-${minute}`);
     if (this.#job && !this.#pod) {
-      this.#pod = `${this.#job}-${String((this.#pods += 1))}`;
+      this.#pod = `${this.#job}-${(this.#pods += 1)}`;
       await world.podsOfJobs(this.#pod);
     }
     if (!this.#pod || world.podNamed(this.#pod).isGated) return;

@@ -132,7 +132,7 @@ it.for([false, true])('doctor knows without policies that jobLocks is %s', async
 
 it('an operator leads even if its namespaces do not fit into the value of an election', async () => {
   const world = new PodLockWorld();
-  const namespaces = Array.from({ length: 20 }, (_, index) => `n${String(index)}`.padEnd(63, 'x'));
+  const namespaces = Array.from({ length: 20 }, (_, index) => `n${index}`.padEnd(63, 'x'));
   await lead(world, { podLocks: true, namespaces });
   expect((await doctor(world)).operator.data).toMatchObject({
     running: true,

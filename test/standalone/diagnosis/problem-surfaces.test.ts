@@ -56,7 +56,7 @@ const holder = (of = 'a-1', more = {}) => ({
   'holder/1-1': entry(of, { since: LONG_AGO, ...more }),
 });
 const waiter = (of = 'b-1', more = {}, seen = 1) => ({
-  [`queue/2-${String(seen)}`]: entry(of, { seen, since: LONG_AGO, ...more }),
+  [`queue/2-${seen}`]: entry(of, { seen, since: LONG_AGO, ...more }),
 });
 const OF_ALICE = { data: reservationMetadata('alice', 'demo') };
 const waited = (more = {}): Lease => lock('x', { ...holder('a-1', more), ...waiter() });
@@ -102,7 +102,7 @@ function server(members: readonly string[], partitions: number): Lease[] {
     }),
     heldBy(membersOf('x'), members),
     ...Array.from({ length: partitions }, (_, number) =>
-      heldBy(`${shards}.shard-${String(number)}`, members.slice(0, 1)),
+      heldBy(`${shards}.shard-${number}`, members.slice(0, 1)),
     ),
     A,
     B,

@@ -115,8 +115,8 @@ describe('a standby', () => {
     const { world, time, a, b } = new World();
     await time.settled(a.acquire('x'));
     for (let index = 0; index < 10; index += 1) {
-      await time.settled(a.lead(a.election(`leader-${String(index)}`)));
-      void b.lead(b.election(`leader-${String(index)}`));
+      await time.settled(a.lead(a.election(`leader-${index}`)));
+      void b.lead(b.election(`leader-${index}`));
       await time.advance(450);
     }
     await time.advance(TTL);

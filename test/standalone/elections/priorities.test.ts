@@ -68,7 +68,7 @@ describe('a candidate of higher priority', () => {
 
   it('takes over in a single transition if it has the highest priority among several candidates', async () => {
     const { world, time } = await withLeaderOfPriority(-5);
-    for (const priority of [3, 9, 7]) runCandidate(world, `p${String(priority)}`, { priority });
+    for (const priority of [3, 9, 7]) runCandidate(world, `p${priority}`, { priority });
     await time.advance(PREEMPT_AFTER + 3 * RETRY_PERIOD);
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });

@@ -19,7 +19,7 @@ const SESSIONS = 3;
  * Returns the id of a lock attempt. The id starts with the number of the attempt's session. The same id may appear
  * several times in the generated locks.
  */
-const idOf = (attempt: number): string => `0${String(attempt % SESSIONS)}-${String(attempt + 1)}`;
+const idOf = (attempt: number): string => `0${attempt % SESSIONS}-${attempt + 1}`;
 
 const entry: fc.Arbitrary<Entry> = fc
   .tuple(
@@ -34,8 +34,8 @@ const entry: fc.Arbitrary<Entry> = fc
     fc.constantFrom(1, 1, 1, 1, 2),
   )
   .map(([attempt, how, version]) => {
-    const session = `s${String(attempt % SESSIONS)}`;
-    const text = `v=${String(version)} session=${session} uid=u ttl=15 ${how}`;
+    const session = `s${attempt % SESSIONS}`;
+    const text = `v=${version} session=${session} uid=u ttl=15 ${how}`;
     const parsed = parseEntry(idOf(attempt), text);
     if (!parsed) throw new Error(text);
     return parsed;
@@ -57,17 +57,17 @@ const locks: fc.Arbitrary<readonly ContendedLock[]> = fc
     all.map((one, index) => ({
       ...one,
       namespace: 'ns',
-      lease: `lock-${String(index)}`,
-      name: `Lock ${String(index)}`,
+      lease: `lock-${index}`,
+      name: `Lock ${index}`,
     })),
   );
 
 const wait: fc.Arbitrary<SessionWait> = fc.record({
   number: fc.integer({ min: 1, max: 3 }),
   kind: fc.constantFrom('inside', 'awaited', 'yields', 'process'),
-  session: fc.nat({ max: SESSIONS - 1 }).map((session) => `s${String(session)}`),
+  session: fc.nat({ max: SESSIONS - 1 }).map((session) => `s${session}`),
   namespace: fc.constant('ns'),
-  lock: fc.nat({ max: LOCKS }).map((lock) => `lock-${String(lock)}`),
+  lock: fc.nat({ max: LOCKS }).map((lock) => `lock-${lock}`),
   behind: fc.nat({ max: ATTEMPTS }).map(idOf),
   keeps: fc.array(fc.nat({ max: ATTEMPTS }).map(idOf), { minLength: 1, maxLength: 3 }),
 });

@@ -52,9 +52,9 @@ const anyLock = fc
     const { holders, queue, seconds, limit, garbled } = drawn;
     const annotations: Record<string, string> = {};
     if (garbled) annotations[`${garbled}/ff-1`] = '?';
-    if (limit !== undefined) annotations[PERMITS_ANNOTATION] = `limit=${String(limit)} stated=3`;
+    if (limit !== undefined) annotations[PERMITS_ANNOTATION] = `limit=${limit} stated=3`;
     const sessions = [...holders, ...queue].flatMap(({ state, fields }, index): Lease[] => {
-      const [name, id] = [`p${String(index)}-0${String(index)}`, `0${String(index)}-1`];
+      const [name, id] = [`p${index}-0${index}`, `0${index}-1`];
       const role = index < holders.length ? 'holder' : 'queue';
       annotations[`${role}/${id}`] = entry(name, {
         ...fields,

@@ -37,7 +37,7 @@ describe('the identity and priority of a candidate in a lock entry', () => {
       const candidate = entry && candidateOf(entry);
       if (!candidate) return;
       expect(candidate.identity).not.toBe('');
-      expect(entry.text).toContain(`priority=${String(candidate.priority)}`);
+      expect(entry.text).toContain(`priority=${candidate.priority}`);
     }));
 });
 

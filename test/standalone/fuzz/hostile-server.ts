@@ -35,9 +35,9 @@ export function httpResponse(
 ): Buffer {
   const bytes = Buffer.from(body);
   const head = [
-    `HTTP/1.1 ${String(status)} Whatever`,
+    `HTTP/1.1 ${status} Whatever`,
     'Content-Type: application/json',
-    `Content-Length: ${String(bytes.length)}`,
+    `Content-Length: ${bytes.length}`,
     ...headers,
   ];
   return Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), bytes]);

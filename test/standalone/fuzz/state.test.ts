@@ -46,7 +46,7 @@ const latch = {
     fc.constant({ do: 'reset' as const }),
   ),
 };
-const idOf = (attempt: number): string => `0a-${String(attempt)}`;
+const idOf = (attempt: number): string => `0a-${attempt}`;
 const id = fc.integer({ min: 1, max: 200 }).map(idOf);
 /** The ids of all generated barrier parties. The test treats all of them as alive. */
 const living = new Set(Array.from({ length: 201 }, (_, attempt) => idOf(attempt)));
@@ -105,7 +105,7 @@ describe.each([
         if (typeof outcome === 'string') continue;
         const { state } = kind.apply(before, operated);
         const write = { sequence: index, from: kind.note(before) };
-        const name = `w${String(writer)}`;
+        const name = `w${writer}`;
         const lease = changedStateLease(kind, reading, state, name, write, 0);
         reading = stored(lease);
         expect(reading.state).toEqual(state);
@@ -126,7 +126,7 @@ describe.each([
         if (typeof outcome === 'string') continue;
         const { state } = first.apply(reading.state, operated);
         const write = { sequence: 1, from: first.note(reading.state) };
-        reading = stored(changedStateLease(first, reading, state, `w${String(writer)}`, write, 0));
+        reading = stored(changedStateLease(first, reading, state, `w${writer}`, write, 0));
       }
       const { lease } = reading.record;
       const annotations = { ...lease.metadata.annotations };

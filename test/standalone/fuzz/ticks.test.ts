@@ -59,7 +59,7 @@ const field = (min: number, max: number): fc.Arbitrary<string> => {
     one.map(String),
     fc.tuple(one, one).map((both) => both.join(',')),
     fc.tuple(one, one).map((both) => both.sort((a, b) => a - b).join('-')),
-    fc.integer({ min: 2, max }).map((step) => `*/${String(step)}`),
+    fc.integer({ min: 2, max }).map((step) => `*/${step}`),
   );
 };
 const mostly = (rest: fc.Arbitrary<string>): fc.Arbitrary<string> =>

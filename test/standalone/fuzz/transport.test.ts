@@ -48,7 +48,7 @@ const script = (name: string, text: string | Buffer, then: Script['then'] = 'kee
 });
 
 const withLength = (length: number | string): string =>
-  `HTTP/1.1 200 OK\r\nContent-Length: ${String(length)}\r\n\r\n${GOOD}`;
+  `HTTP/1.1 200 OK\r\nContent-Length: ${length}\r\n\r\n${GOOD}`;
 
 const UNENDED = Buffer.concat([Buffer.from(CHUNKED), chunk(GOOD)]);
 
@@ -77,7 +77,7 @@ const SCRIPTS: readonly Script[] = [
   script('an upgrade, then close', `${UPGRADE}x`, 'end'),
   script(
     '204 with a body',
-    `HTTP/1.1 204 No Content\r\nContent-Length: ${String(GOOD.length)}\r\n\r\n${GOOD}`,
+    `HTTP/1.1 204 No Content\r\nContent-Length: ${GOOD.length}\r\n\r\n${GOOD}`,
   ),
   script('304', 'HTTP/1.1 304 Not Modified\r\n\r\n'),
   script('a redirect', httpResponse(301, '', ['Location: http://127.0.0.1:1/'])),

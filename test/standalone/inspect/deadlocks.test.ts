@@ -16,7 +16,7 @@ interface PublishedWait {
 }
 
 const attemptOf = (process: string, lock: string): string =>
-  `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
+  `${process}-${lock.charCodeAt(lock.length - 1)}`;
 
 /** Builds the session Lease `<process>-0`. Its annotation lists the locks that the process is waiting for. */
 function session(

@@ -44,8 +44,8 @@ function lock(
 ): Lease {
   const entries = (kind: string, specs: readonly EntrySpec[]) =>
     specs.map(([who, seconds, mode = 'exclusive', more], index) => {
-      const id = `${PODS[who].slice(-8)}-${String(index + 1)}`;
-      const words = kind === 'queue' ? { seen: index } : { fence: `8123${String(seconds)}` };
+      const id = `${PODS[who].slice(-8)}-${index + 1}`;
+      const words = kind === 'queue' ? { seen: index } : { fence: `8123${seconds}` };
       return [`${kind}/${id}`, entry(PODS[who], { mode, since: ago(seconds), ...more, ...words })];
     });
   return lockLease(name, {

@@ -50,7 +50,7 @@ function record(holder: WaitingPod | undefined, queue: WaitingPod[] = [], more =
     const { name, uid = '' } = sessionOf(pod).metadata;
     return formatPodEntry(pod, { name, uid }, seen, HOUR_AGO);
   };
-  const waiters = queue.map((pod, index) => [`queue/q-${String(index)}`, textOf(pod, 1n)] as const);
+  const waiters = queue.map((pod, index) => [`queue/q-${index}`, textOf(pod, 1n)] as const);
   const holders = holder && { 'holder/h-1': `${textOf(holder)} fence=7` };
   const db = lock('db', { ...holders, ...Object.fromEntries(waiters), ...more });
   return [db, ...[...(holder ? [holder] : []), ...queue].map(sessionOf)];
@@ -128,7 +128,7 @@ describe('a lock with Pods', () => {
   });
 
   it('summarizes thousands of waiting Pods in text, and has all of them in JSON', () => {
-    const many = Array.from({ length: 5_000 }, (_, index) => gated(`job-${String(index)}`));
+    const many = Array.from({ length: 5_000 }, (_, index) => gated(`job-${index}`));
     const snapshot = snapshotOf(record(holder, [next]), [holder, next, ...many]);
     expect(viewOf(snapshot).pods?.beyondQueue).toHaveLength(5_000);
     expect(described(snapshot)).toContain('5001 waiting');
@@ -148,7 +148,7 @@ describe('a lock with Pods', () => {
   it('is shown from its record alone, with a note, if Pods cannot be listed', () => {
     const text = described(snapshotOf(record(holder, [next]), [], { listed: 'none' }));
     expect(text).toMatch(/Holder +Pod holder\n +Holds +until it ends/);
-    expect(text).toContain(`Fence     ${String(7 * 65_536)}`);
+    expect(text).toContain(`Fence     ${7 * 65_536}`);
     expect(text).toContain('the list of waiting Pods might be incomplete');
   });
 

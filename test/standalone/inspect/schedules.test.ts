@@ -147,8 +147,8 @@ describe('the view of a schedule', () => {
     const earlier = lines.slice(lines.indexOf('Earlier runs') + 1).slice(0, 5);
     expect(earlier).toEqual([
       ...[6, 5, 4, 3].map((count) => {
-        const how = `failed after 41s in billing-x2kq4 (triggered by hand, try ${String(count)})`;
-        return String.raw`  2026-11-21 02:0${String(count)}:00Z  ${how}: no\u{1b}[31m paper`;
+        const how = `failed after 41s in billing-x2kq4 (triggered by hand, try ${count})`;
+        return String.raw`  2026-11-21 02:0${count}:00Z  ${how}: no\u{1b}[31m paper`;
       }),
       '',
     ]);

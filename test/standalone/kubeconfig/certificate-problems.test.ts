@@ -83,7 +83,7 @@ it.each<[string, () => Setup | Promise<Setup>, string, string]>([
   const setup = await setUp();
   const port = await listen(createServer({ cert, key, ...setup.server }));
   const cluster = {
-    server: `https://127.0.0.1:${String(port)}`,
+    server: `https://127.0.0.1:${port}`,
     'certificate-authority-data': setup.ca && btoa(setup.ca),
     'tls-server-name': setup.name,
   };

@@ -52,7 +52,7 @@ export async function startEchoServer(rejected: readonly string[] = []): Promise
       );
     },
   );
-  const address = `https://127.0.0.1:${String(await listen(server))}`;
+  const address = `https://127.0.0.1:${await listen(server)}`;
   return {
     name: 'c',
     server: address,
@@ -248,7 +248,7 @@ export function testKubeConfig(major: number, create: () => KubeConfig): void {
     const proxy = await start();
     const cluster = {
       ...(await startEchoServer()),
-      proxyUrl: `${scheme}://127.0.0.1:${String(proxy.port)}`,
+      proxyUrl: `${scheme}://127.0.0.1:${proxy.port}`,
     };
     const request = await clientOf(configOf(cluster, { token: 't' }));
     expect(await request()).toEqual({ authorization: 'Bearer t' });

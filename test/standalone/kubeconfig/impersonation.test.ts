@@ -33,7 +33,7 @@ it.each([
     'as-user-extra': { team: ['東京'] },
   };
   const transport = transportTo(undefined, {
-    server: `https://127.0.0.1:${String(await listen(server))}`,
+    server: `https://127.0.0.1:${await listen(server)}`,
     tls: { ca },
     headers: impersonation(user),
     ...route,

@@ -27,7 +27,7 @@ async function loggedIn(token: string, refreshToken = 'refresh') {
     requests.push(request.url);
     response.end();
   });
-  const url = `https://127.0.0.1:${String(await listen(issuer))}`;
+  const url = `https://127.0.0.1:${await listen(issuer)}`;
   const store = (current: string): string => {
     const config = {
       'client-id': 'kubernetes',

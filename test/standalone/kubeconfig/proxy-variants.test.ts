@@ -28,7 +28,7 @@ function requestThrough(url: string, tls = {}) {
 it('an HTTPS proxy with an unknown CA is used only if TLS verification is off', async () => {
   const certificate = await createServingCertificate(await createAuthority());
   const proxy = await httpProxy({ certificate, status: 403 });
-  const url = `https://127.0.0.1:${String(proxy.port)}`;
+  const url = `https://127.0.0.1:${proxy.port}`;
   await requestThrough(url);
   expect(proxy.targets).toEqual([]);
   await requestThrough(url, { rejectUnauthorized: false });
@@ -46,7 +46,7 @@ it.each([
       socket.destroy();
     }),
   );
-  await requestThrough(`${scheme}://127.0.0.1:${String(await listen(proxy))}`);
+  await requestThrough(`${scheme}://127.0.0.1:${await listen(proxy)}`);
   expect(received).toBe(version);
 });
 
@@ -60,7 +60,7 @@ it('the snapshot of an access keeps its proxy, certificates and credentials as J
     tls: { ca: Buffer.from(certificate) },
     headers: { 'impersonate-user': 'alice' },
     authorization: () => 'Bearer secret',
-    ...proxySettings(parseProxy(`http://127.0.0.1:${String(proxy.port)}`, 'a test'), server),
+    ...proxySettings(parseProxy(`http://127.0.0.1:${proxy.port}`, 'a test'), server),
   };
   const sent = JSON.stringify(await snapshotOf(original, 'billing'));
   const access = await accessOfSnapshot(JSON.parse(sent) as AccessSnapshot);

@@ -60,8 +60,8 @@ function through(
   { scheme = 'http', host = 'api.example', login = '' } = {},
 ): Promise<Transport> {
   return transportOf({
-    server: `https://${host}:${String(port)}`,
-    'proxy-url': `${scheme}://${login}127.0.0.1:${String(proxy.port)}`,
+    server: `https://${host}:${port}`,
+    'proxy-url': `${scheme}://${login}127.0.0.1:${proxy.port}`,
   });
 }
 
@@ -89,8 +89,8 @@ describe.each([
     const proxy = await start();
     const kubeconfig = kubeconfigAt(
       {
-        server: `https://api.example:${String(server.port)}`,
-        'proxy-url': `${scheme}://127.0.0.1:${String(proxy.port)}`,
+        server: `https://api.example:${server.port}`,
+        'proxy-url': `${scheme}://127.0.0.1:${proxy.port}`,
         'tls-server-name': 'localhost',
         'certificate-authority-data': encoded(server.ca + authority.certificate),
       },
@@ -107,7 +107,7 @@ describe.each([
     await held.release();
     await (await waiting).release();
     await Promise.all([one.close(), other.close()]);
-    expect(new Set(proxy.targets)).toEqual(new Set([`api.example:${String(server.port)}`]));
+    expect(new Set(proxy.targets)).toEqual(new Set([`api.example:${server.port}`]));
     await expect.poll(() => watched.length).toBeGreaterThan(0);
   });
 
@@ -190,7 +190,7 @@ describe('a proxy', () => {
     const proxy = await httpProxy();
     const transport = await through(proxy, server, { host: '[fd00::1]' });
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
-    expect(proxy.targets).toEqual([`[fd00::1]:${String(server.port)}`]);
+    expect(proxy.targets).toEqual([`[fd00::1]:${server.port}`]);
   });
 
   it('that refuses CONNECT causes a "not sent" error, which shows the proxy URL without the password', async () => {
@@ -199,7 +199,7 @@ describe('a proxy', () => {
     const outcome = await transport.request(write);
     expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
     const { message } = (outcome as { error: Error }).error;
-    expect(message).toContain(`http://127.0.0.1:${String(proxy.port)} of the kubeconfig`);
+    expect(message).toContain(`http://127.0.0.1:${proxy.port} of the kubeconfig`);
     expect(message).toContain('407');
     expect(message).not.toContain('secret');
   });
@@ -245,11 +245,11 @@ describe('a proxy', () => {
     const server = await serverNamed('api.example');
     const one = await httpProxy();
     const other = await httpProxy();
-    vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${String(one.port)}`);
-    const cluster = { server: `https://api.example:${String(server.port)}` };
+    vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${one.port}`);
+    const cluster = { server: `https://api.example:${server.port}` };
     expect(await (await transportOf(cluster)).request(version)).toMatchObject({ kind: 'done' });
     expect(one.targets).toHaveLength(1);
-    const proxyUrl = `http://127.0.0.1:${String(other.port)}`;
+    const proxyUrl = `http://127.0.0.1:${other.port}`;
     const named = await transportOf({ ...cluster, 'proxy-url': proxyUrl });
     expect(await named.request(version)).toMatchObject({ kind: 'done' });
     expect([one.targets, other.targets]).toEqual([[expect.anything()], [expect.anything()]]);
@@ -268,7 +268,7 @@ it('an http proxy forwards requests to a server without TLS', async () => {
     answer.end('{}');
   });
   const port = await listen(proxy);
-  vi.stubEnv('HTTP_PROXY', `http://jane:secret@127.0.0.1:${String(port)}`);
+  vi.stubEnv('HTTP_PROXY', `http://jane:secret@127.0.0.1:${port}`);
   const transport = await transportOf({ server: 'http://api.example:8001/below' });
   const { signal } = new AbortController();
   expect(await transport.request(write)).toMatchObject({ kind: 'done' });
@@ -286,7 +286,7 @@ it('the trailing dot of a hostname is omitted from the TLS server name', async (
     host: 'api.example.',
   });
   expect(await transport.request(version)).toMatchObject({ kind: 'done' });
-  expect(proxy.targets).toEqual([`api.example.:${String(server.port)}`]);
+  expect(proxy.targets).toEqual([`api.example.:${server.port}`]);
   expect(server.greeted).toEqual(['api.example']);
 });
 
@@ -294,7 +294,7 @@ describe('a cluster whose CA is an intermediate', async () => {
   const intermediate = await createIntermediateAuthority(authority, 'cluster');
   const transportTo = (server: NamedServer, more: object = {}): Promise<Transport> =>
     transportOf({
-      server: `https://127.0.0.1:${String(server.port)}`,
+      server: `https://127.0.0.1:${server.port}`,
       'certificate-authority-data': encoded(intermediate.certificate),
       ...more,
     });
@@ -311,7 +311,7 @@ describe('a cluster whose CA is an intermediate', async () => {
   it('is reachable through an HTTPS proxy that has a certificate of that CA', async () => {
     const proxy = await httpProxy({ certificate: await createServingCertificate(intermediate) });
     const transport = await transportTo(await startServer(intermediate, '127.0.0.1'), {
-      'proxy-url': `https://127.0.0.1:${String(proxy.port)}`,
+      'proxy-url': `https://127.0.0.1:${proxy.port}`,
     });
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     expect(proxy.targets).toHaveLength(1);

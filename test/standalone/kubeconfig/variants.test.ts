@@ -59,8 +59,8 @@ it('accepts aliases that expand to less than 10 MiB', async () => {
 it.each(
   Object.entries({
     'nested lists': Array.from({ length: 10 }, (_, level) => {
-      const items = level === 0 ? '[]' : aliases(`a${String(level - 1)}`, 10);
-      return `a${String(level)}: &a${String(level)} ${items}`;
+      const items = level === 0 ? '[]' : aliases(`a${level - 1}`, 10);
+      return `a${level}: &a${level} ${items}`;
     }).join('\n'),
     'a long string': `a: &a ${LONG}\nb: ${aliases('a', 160)}`,
     'a long key': `a: &a { ? ${LONG} : 1 }\nb: ${aliases('a', 160)}`,

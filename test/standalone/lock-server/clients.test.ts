@@ -79,7 +79,7 @@ describe('a client of lock servers', () => {
   it('keeps locks after a reconnect even if JSON escaping makes their names much longer', async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('server');
-    const names = Array.from({ length: 300 }, (_, n) => `${'\u0001'.repeat(1_000)} ${String(n)}`);
+    const names = Array.from({ length: 300 }, (_, n) => `${'\u0001'.repeat(1_000)} ${n}`);
     const acquired = names.map((name) => acquire(client, name));
     const held = await time.settled(Promise.all(acquired));
     world.breakAll(client);
@@ -168,7 +168,7 @@ describe('a client of lock servers', () => {
         '"\\u0000:1"',
       ].map((address, n): [string, string] => [
         // These annotation keys sort before the key of the real server, so the client sees the malformed entries first.
-        `holder.leasehold.dev/00000000-${String(n + 1)}`,
+        `holder.leasehold.dev/00000000-${n + 1}`,
         entry.replace(/ data=[^ ]*/, ` data={"address":${address},"key":"k"}`),
       ]);
       const garbled: [string, string][] = [

@@ -142,7 +142,7 @@ describe('the list of clients in the Lease of a partition', () => {
     const from = world.requests.length;
     const isWrite = on('first', 'replace', PARTITION);
     world.injectEach(isWrite, { kind: 'slow', there: 20, back: 20 });
-    const clients = Array.from({ length: 30 }, (_, n) => world.client(`c${String(n)}`));
+    const clients = Array.from({ length: 30 }, (_, n) => world.client(`c${n}`));
     const all = clients.map(async (one) => (await acquire(one)).release());
     await time.settled(Promise.all(all), 5_000);
     expect(world.requests.slice(from).filter(isWrite).length).toBeLessThan(10);

@@ -7,7 +7,7 @@ import { SERVICE, ServerWorld, acquire } from '../support/world/lock-servers.ts'
 /** Lock names, indexed by partition: `LOCKS[n]` is a lock that lock servers assign to partition `n`. */
 const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
   must(
-    Array.from({ length: 1_000 }, (_, n) => `order-${String(n)}`).find(
+    Array.from({ length: 1_000 }, (_, n) => `order-${n}`).find(
       (name) => partitionOf(name) === partition,
     ),
   ),
@@ -16,7 +16,7 @@ const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
 /** The locks in `LOCKS` whose partitions the first server owns. */
 function locksOfFirstServer({ store }: ServerWorld): string[] {
   return LOCKS.filter((_, partition) => {
-    const owner = store.peek(`${SERVICE}.server.shard-${String(partition)}`);
+    const owner = store.peek(`${SERVICE}.server.shard-${partition}`);
     return owner?.spec?.holderIdentity?.startsWith('first-') === true;
   });
 }

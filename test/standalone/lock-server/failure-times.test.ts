@@ -7,7 +7,7 @@ import { LOCK, acquire, withHolder } from '../support/world/lock-servers.ts';
 
 /** A free lock in the same partition as the held lock. */
 const FREE_LOCK = must(
-  Array.from({ length: 1_000 }, (_, n) => `free-${String(n)}`).find(
+  Array.from({ length: 1_000 }, (_, n) => `free-${n}`).find(
     (name) => partitionOf(name) === partitionOf(LOCK),
   ),
 );
@@ -112,7 +112,7 @@ describe.each([
       return Object.assign(world, { secondsUntilGrant });
     }
 
-    it(`keep their partitions through an outage of the API server of ${String(outage)} s`, async () => {
+    it(`keep their partitions through an outage of the API server of ${outage} s`, async () => {
       const { time, controlPlane, a, held } = await beforeFailure();
       for (const one of controlPlane.servers) one.stop();
       await time.advance(outage * 1_000);
@@ -120,21 +120,21 @@ describe.each([
       expect(held.valid).toBe(true);
     });
 
-    it(`grant free locks within ${String(server)} s after the loss of a server`, async () => {
+    it(`grant free locks within ${server} s after the loss of a server`, async () => {
       const { first, held, secondsUntilGrant } = await beforeFailure();
       first.process.crash();
       expectBetween(await secondsUntilGrant(FREE_LOCK), ttl / 2, server);
       expect(held.valid).toBe(true);
     });
 
-    it(`free the lock of a lost client within ${String(client)} s`, async () => {
+    it(`free the lock of a lost client within ${client} s`, async () => {
       const { a, secondsUntilGrant } = await beforeFailure();
       a.crash();
       expect(await secondsUntilGrant(FREE_LOCK)).toBeLessThan(1);
       expectBetween(await secondsUntilGrant(LOCK), 2 * ttl, client);
     });
 
-    it(`grant free locks within ${String(both)} s after the loss of a server and a client`, async () => {
+    it(`grant free locks within ${both} s after the loss of a server and a client`, async () => {
       const { first, a, secondsUntilGrant } = await beforeFailure();
       first.process.crash();
       a.crash();
@@ -163,7 +163,7 @@ it.each([
     let owner = first;
     for (let restart = 0; restart < restarts; restart += 1) {
       owner.handOver();
-      owner = await world.serveFor(`restart${String(restart)}`, 910_000, DEFAULT_TTL);
+      owner = await world.serveFor(`restart${restart}`, 910_000, DEFAULT_TTL);
     }
     await world.acquireAndRelease(acquire(a, FREE_LOCK));
     owner.process.crash();

@@ -74,7 +74,7 @@ function hi(session: string, connection = 1): unknown[] {
 describe('a lock server whose locks fill its memory', () => {
   const request = (id: number): unknown[] => [
     id,
-    `order-${String(id)}`,
+    `order-${id}`,
     'exclusive',
     1,
     1,
@@ -151,7 +151,7 @@ describe('connection handling in a lock server', () => {
   it("authenticates each connection with one read of the client's session Lease, and limits concurrent reads", async () => {
     const server = new TestHost({ ...LIMITS, connections: 100 });
     const clients = Array.from({ length: 50 }, () => server.connect());
-    for (const [n, client] of clients.entries()) client.say(hi(`a-${String(n)}`));
+    for (const [n, client] of clients.entries()) client.say(hi(`a-${n}`));
     const flood = server.connect();
     flood.say(...Array.from({ length: 400 }, (_, n) => hi('b', n)));
     expect(flood.isOpen).toBe(false);

@@ -9,7 +9,7 @@ import { World } from '../support/world/world.ts';
 const ON_SERVER = { server: 'orders' };
 /** The name of another lock that a lock server assigns to the same partition as lock `x`. */
 const NEIGHBOR = must(
-  Array.from({ length: 100 }, (_, index) => `y${String(index)}`).find(
+  Array.from({ length: 100 }, (_, index) => `y${index}`).find(
     (name) => partitionOf(name) === partitionOf('x'),
   ),
 );

@@ -40,7 +40,7 @@ describe('a lock server', () => {
     const owners = (): Set<string> =>
       new Set(
         Array.from({ length: 16 }, (_, part) =>
-          cluster.holders(`orders.server.shard-${String(part)}`).join(),
+          cluster.holders(`orders.server.shard-${part}`).join(),
         ),
       );
     const first = cluster.server('orders');
@@ -57,7 +57,7 @@ describe('a lock server', () => {
     const server = cluster.server('orders');
     const [frozen, other] = [cluster.process('frozen'), cluster.process('other')];
     const held = await cluster.settled(lockOf(frozen, 'held').acquire());
-    const locks = Array.from({ length: 40 }, (_, n) => lockOf(other, `order-${String(n)}`));
+    const locks = Array.from({ length: 40 }, (_, n) => lockOf(other, `order-${n}`));
     await cluster.settled(lockOf(other, 'order-0').acquire());
     cluster.server('orders');
     frozen.pause();
@@ -145,7 +145,7 @@ describe('admin queries to a lock server', () => {
     cluster.server('orders');
     const orders = cluster.process('holder').leasehold.server('orders');
     const text = 'x'.repeat(200);
-    const names = Array.from({ length: 12_000 }, (_, n) => `order-${String(n)}`);
+    const names = Array.from({ length: 12_000 }, (_, n) => `order-${n}`);
     const metadata = { text };
     const acquired = names.map((name, n) =>
       orders.lock(name).acquire(n < 3_000 ? { metadata } : {}),

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ServerWorld, acquire } from '../support/world/lock-servers.ts';
 
-const locks = Array.from({ length: 64 }, (_, number) => `order-${String(number)}`);
+const locks = Array.from({ length: 64 }, (_, number) => `order-${number}`);
 
 // Clients send a heartbeat every 2.5 s. These delays place the crash at different points between two heartbeats.
 it.each([0, 500, 1_000, 1_500, 2_000])(

@@ -80,7 +80,7 @@ it('the client list uses wildcards if there are too many locks, and is omitted i
   expect(parseClients(formatClients(many))).toEqual(
     new Map([['one', { held: undefined, waited: new Set() }]]),
   );
-  const names = Array.from({ length: 30_000 }, (_, name) => `client-${String(name)}`);
+  const names = Array.from({ length: 30_000 }, (_, name) => `client-${name}`);
   const crowd = new Map(names.map((name) => [name, { held: new Set([1]), waited: new Set([2]) }]));
   expect(formatClients(crowd)).toBeUndefined();
 });

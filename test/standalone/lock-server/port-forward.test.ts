@@ -161,9 +161,9 @@ describe('a port-forward connection', () => {
       await listen(createServer((socket) => void socket.end('x'))),
     );
     const proxy = await httpProxy();
-    const url = new URL(`http://user:word@127.0.0.1:${String(proxy.port)}`);
+    const url = new URL(`http://user:word@127.0.0.1:${proxy.port}`);
     const client = await createClientCertificate(authority, 'jane', []);
-    const name = `https://127.0.0.1:${String(port)}`;
+    const name = `https://127.0.0.1:${port}`;
     const access = accessTo(port, {
       ...CREDENTIALS,
       server: name,
@@ -171,7 +171,7 @@ describe('a port-forward connection', () => {
       ...proxySettings({ url, source: 'a test' }, name),
     });
     expect(String(await buffer(await connected(access)))).toBe('x');
-    expect(proxy.targets).toEqual([`127.0.0.1:${String(port)}`]);
+    expect(proxy.targets).toEqual([`127.0.0.1:${port}`]);
     const stranger = { ...access, tls: {} };
     expect(await forwardPort({ access: stranger, clock }, POD, signal)).toMatchObject({
       kind: 'unknown',

@@ -104,7 +104,7 @@ describe('lock server connections', () => {
 
   it('report a connection reset or a wrong certificate with a link to the service mesh docs', async () => {
     const cutting = createServer((socket) => socket.once('data', () => socket.destroy()));
-    expect(await closeReasonOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
+    expect(await closeReasonOf(`127.0.0.1:${await listen(cutting)}`)).toMatch(
       /mesh: see docs\/guides\/lock-server\.md#/,
     );
     const other = await tlsNetwork({ port: 0, host: '127.0.0.1' }).listen(() => silent);

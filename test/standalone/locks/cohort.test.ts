@@ -49,7 +49,7 @@ describe('callers of one lock in the same process', () => {
 
   it('hand the lock to a waiting process even after reaching the limit of 100 watches', async () => {
     const { world, time, a, b } = new World();
-    const others = Array.from({ length: 100 }, (_, index) => a.acquire(`other-${String(index)}`));
+    const others = Array.from({ length: 100 }, (_, index) => a.acquire(`other-${index}`));
     await time.settled(Promise.all(others));
     await time.advance(2_000);
     let stopped = false;

@@ -17,9 +17,9 @@ interface LockMode {
 
 /** Builds a holder or waiter entry of a lock for the task with the number `task`. */
 function entry(task: number, lock: string, ask: LockMode): Entry {
-  const id = `${lock}-${String(task)}`;
-  const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
-  return must(parseEntry(id, entryText(`s${String(task)}`, words)));
+  const id = `${lock}-${task}`;
+  const words = { uid: `uid-${task}`, since: ago(8), ...ask };
+  return must(parseEntry(id, entryText(`s${task}`, words)));
 }
 
 const EXCLUSIVE: LockMode = { mode: 'exclusive' };
@@ -33,11 +33,11 @@ function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]):
  * lock `name` and holds the locks in `keeps`.
  */
 function waits(task: number, name: string, keeps: readonly string[]): SessionWait {
-  const tag = `-${String(task)}`;
+  const tag = `-${task}`;
   return {
     kind: 'yields',
     number: 1,
-    session: `s${String(task)}`,
+    session: `s${task}`,
     namespace: 'ns',
     lock: name,
     behind: name + tag,
@@ -130,7 +130,7 @@ function stateOf(tasks: readonly Task[]) {
       if (candidate && mayHoldBeside(holders, candidate, undefined)) holders.push(candidate);
     }
     const queue = tasks.flatMap(({ number, waits: waiting }) => {
-      const isHolder = holders.some(({ session }) => session === `s${String(number)}`);
+      const isHolder = holders.some(({ session }) => session === `s${number}`);
       const isHere = waiting?.lock === index && !isHolder;
       return isHere ? [entry(number, name, waiting.ask)] : [];
     });
@@ -168,7 +168,7 @@ function stuckSessions(
       isMoving = true;
     }
     for (const { number } of tasks) {
-      const isIt = ({ session }: Entry): boolean => session === `s${String(number)}`;
+      const isIt = ({ session }: Entry): boolean => session === `s${number}`;
       if (now.some(({ queue }) => queue.some(isIt))) continue;
       for (const one of now) one.holders = one.holders.filter((holder) => !isIt(holder));
     }

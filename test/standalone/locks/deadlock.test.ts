@@ -27,7 +27,7 @@ function nested(
 }
 
 function startLockCycle(world: World, options: readonly AcquireOptions[]): Promise<string>[] {
-  const names = options.map((_, index) => `l${String(index)}`);
+  const names = options.map((_, index) => `l${index}`);
   return options.map((option, index) => {
     const process = world.process(String.fromCharCode(97 + index));
     const [first = '', second = ''] = [names[index], names[(index + 1) % names.length]];

@@ -46,7 +46,7 @@ describe('a busy mutex', () => {
     'with holds of %i ms reaches another process within 500 ms and one hold, beside %i other held locks',
     async (holdMs, others) => {
       const { world, time, a, b } = new BusyWorld();
-      const names = Array.from({ length: others }, (_, index) => `other-${String(index)}`);
+      const names = Array.from({ length: others }, (_, index) => `other-${index}`);
       await time.settled(Promise.all(names.map((name) => a.acquire(name))));
       await time.advance(2_000);
       world.loop(2, () => a.lock('x').run(() => sleep(world, holdMs)));
@@ -113,7 +113,7 @@ describe('a busy semaphore', () => {
     const holds = [0, 0, 0];
     for (const index of holds.keys()) {
       world.loop(30, () =>
-        world.pool(`p${String(index)}`, 30).run(async () => {
+        world.pool(`p${index}`, 30).run(async () => {
           await world.work(50);
           holds[index] = (holds[index] ?? 0) + 1;
         }),
@@ -320,7 +320,7 @@ describe('a busy semaphore', () => {
   it('is resized while its record changes without a gap', async () => {
     const world = new BusyWorld();
     for (let index = 0; index < 6; index += 1) {
-      world.loop(1, () => world.pool(`p${String(index)}`, 4).run(() => world.work(20)));
+      world.loop(1, () => world.pool(`p${index}`, 4).run(() => world.work(20)));
     }
     await world.time.advance(1_000);
     const admin = world.pool('admin', 4);

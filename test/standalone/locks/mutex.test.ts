@@ -71,7 +71,7 @@ describe('a contended lock', () => {
 
   it('serves all processes quickly when they arrive together and release immediately', async () => {
     const { world } = new World();
-    const processes = Array.from({ length: 8 }, (_, index) => world.process(`p${String(index)}`));
+    const processes = Array.from({ length: 8 }, (_, index) => world.process(`p${index}`));
     let turns = 0;
     const works = processes.map(async (process) => {
       for (let turn = 0; turn < 5; turn += 1) {

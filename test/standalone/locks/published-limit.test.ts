@@ -10,7 +10,7 @@ async function fullSemaphore(permits: number) {
   const spec = { mode: 'permit', of: permits, weight: 1 } as const;
   const holds = [];
   for (let index = 0; index < permits; index += 1) {
-    const lock = world.process(`p${String(index)}`, { ttl: 120 }).lock('x', spec);
+    const lock = world.process(`p${index}`, { ttl: 120 }).lock('x', spec);
     holds.push(await time.settled(lock.acquire({ atMost: '1m' })));
   }
   await time.advance(3_000);

@@ -61,7 +61,7 @@ describe('a read-write lock', () => {
       const { world, time } = new World();
       const writer = await time.settled(world.process('w').lock('x').acquire());
       const reading = Array.from({ length: 50 }, (_, index) =>
-        reader(world.process(`r${String(index)}`)).acquire(),
+        reader(world.process(`r${index}`)).acquire(),
       );
       await time.advance(2_000);
       const before = world.requests.length;
@@ -75,7 +75,7 @@ describe('a read-write lock', () => {
     const { world, time } = new World();
     const reads: Held[] = [];
     for (let index = 0; index < 10; index += 1) {
-      reads.push(await time.settled(reader(world.process(`r${String(index)}`)).acquire()));
+      reads.push(await time.settled(reader(world.process(`r${index}`)).acquire()));
     }
     const before = world.requests.length;
     await time.settled(Promise.all(reads.map((read) => read.release())), 500);

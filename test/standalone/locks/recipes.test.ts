@@ -112,7 +112,7 @@ describe.each([100, 6_000, 4 * TTL_MS])(
     }
 
     it.each(Object.entries(faults))('holds %s', async (_, fault) => {
-      const code = codeBlockWith(PAGE, 'waitForTurn').replace('= 100', `= ${String(interval)}`);
+      const code = codeBlockWith(PAGE, 'waitForTurn').replace('= 100', `= ${interval}`);
       const starts: number[] = [];
       let holder: TestProcess | undefined;
       const processes = ['a', 'b', 'c'].map((name) => cluster.process(name));

@@ -9,7 +9,7 @@ const LOCK = { labels: { 'leasehold.dev/role': 'lock' } };
 describe('a full queue', { tags: 'long' }, () => {
   it('keeps at most 64 entries, and still serves every process', async () => {
     const { world, time } = new World();
-    const processes = Array.from({ length: 71 }, (_, index) => world.process(`p${String(index)}`));
+    const processes = Array.from({ length: 71 }, (_, index) => world.process(`p${index}`));
     const first = await time.settled((processes[0] ?? world.process('p')).acquire('x'));
     let most = 0;
     let served = 0;
@@ -43,7 +43,7 @@ describe('a full queue', { tags: 'long' }, () => {
       return { kind: 'late', after: 20, lands: 30_000 };
     });
     const works = Array.from({ length: 70 }, async (_, index) => {
-      const process = world.process(`p${String(index)}`);
+      const process = world.process(`p${index}`);
       const held = await process.acquire('x');
       if (process.name === leaver) await sleep(world, 10_000);
       expect(held.valid).toBe(true);

@@ -50,7 +50,7 @@ describe('a semaphore', () => {
 
   it('keeps its watch when a process that already has the maximum of 100 watches acquires a second permit', async () => {
     const { time, store, a } = new World();
-    for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
+    for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${lock}`));
     const first = await time.settled(gpu(a).acquire());
     await time.advance(5_000);
     const second = await time.settled(gpu(a).acquire());
@@ -111,7 +111,7 @@ describe('a semaphore', () => {
 
   it('grants all concurrent tryAcquire calls if there are enough permits', async () => {
     const { world, time } = new World();
-    const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${String(index)}`));
+    const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${index}`));
     const tries = processes.flatMap((process) => [
       gpu(process, 24).tryAcquire(),
       gpu(process, 24).tryAcquire(),

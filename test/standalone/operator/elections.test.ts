@@ -148,7 +148,7 @@ describe('the series of elections', () => {
     const annotations = { [LAST_TERM_ANNOTATION]: JSON.stringify(note) };
     const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
     for (let number = 0; number < count; number += 1) {
-      const metadata = { name: `a-${String(number)}`, annotations };
+      const metadata = { name: `a-${number}`, annotations };
       await world.request({
         method: 'POST',
         path,
@@ -167,7 +167,7 @@ describe('the series of elections', () => {
 
   it('are limited in all, where one without a leader comes first', { tags: 'long' }, async () => {
     for (let team = 0; team < 21; team += 1) {
-      const metadata = { name: `a-team-${String(team)}` };
+      const metadata = { name: `a-team-${team}` };
       await world.request({ method: 'POST', path: '/api/v1/namespaces', body: { metadata } });
       await createIdle(metadata.name, 50);
     }

@@ -45,7 +45,7 @@ describe.each([
     expect(first.valid).toBe(true);
   });
 
-  it(`is replaced after ${String(silenceSeconds)} s without a renewal and the crash delay if it has died`, async () => {
+  it(`is replaced after ${silenceSeconds} s without a renewal and the crash delay if it has died`, async () => {
     const { world, holder, next } = await start();
     const diedAt = world.time.now;
     world.crash(holder);

@@ -33,7 +33,7 @@ function writer(webhookMs: number) {
   const report = (namespace: string, pods = 1): void => {
     const notice = { type: 'Normal', reason: 'WaitingForLock', message: 'waiting' } as const;
     for (let index = 0; index < pods; index += 1) {
-      const name = `pod-${String(index)}`;
+      const name = `pod-${index}`;
       events.report({ type: 'pod-notice', pod: { namespace, name, uid: name }, notice });
     }
   };
@@ -43,7 +43,7 @@ function writer(webhookMs: number) {
 describe('EventWriter', () => {
   it.each([
     ['a hanging webhook', ['slow'], 40],
-    ['hanging webhooks in 8 namespaces', [...Array(8).keys()].map((n) => `slow-${String(n)}`), 40],
+    ['hanging webhooks in 8 namespaces', [...Array(8).keys()].map((n) => `slow-${n}`), 40],
     ['more Events than the queue holds', ['slow'], 3_000],
     ['more Events than the rate limit allows', ['busy'], 900],
   ])("writes a namespace's Event at once beside %s", async (_, neighbours, pods) => {
@@ -99,7 +99,7 @@ describe('beside a namespace', () => {
     async () => {
       const world = await withNeighbour();
       for (let index = 0; index < 400; index += 1) {
-        const metadata = { name: `job-${String(index)}`, labels: { 'leasehold.dev/lock': 'a' } };
+        const metadata = { name: `job-${index}`, labels: { 'leasehold.dev/lock': 'a' } };
         const spec = { schedulingGates: [GATE], containers: [{ name: 'main', image: 'x' }] };
         const path = '/api/v1/namespaces/batch/pods';
         await world.request({ method: 'POST', path, body: { metadata, spec } });

@@ -61,7 +61,7 @@ describe('the liveness probe succeeds', () => {
   it('during a long reconcile that waits for a slow webhook', { tags: 'long' }, async () => {
     const standby = world.operator({ podLocks: true });
     leader.stop();
-    for (let at = 0; at < 100; at += 1) await world.gated(`pod-${String(at)}`);
+    for (let at = 0; at < 100; at += 1) await world.gated(`pod-${at}`);
     intercept(standby.requests, async ({ method }, send) => {
       if (method !== 'PATCH') return send();
       await pause(standby.host, 9_000);

@@ -190,9 +190,7 @@ describe("the end of a lock's ownership", () => {
     'makes the operator read only a few sessions per second, even if 150 locks are released at once',
     { tags: 'long' },
     async () => {
-      const pods = await Promise.all(
-        Array.from({ length: 150 }, (_, at) => world.pod(`p-${String(at)}`)),
-      );
+      const pods = await Promise.all(Array.from({ length: 150 }, (_, at) => world.pod(`p-${at}`)));
       const waiter = await world.pod('waiter');
       const holds = [];
       for (const { leasehold, name } of pods) {

@@ -42,7 +42,7 @@ it.each([2, 8, 40])(
     const limited = limitPerNamespace(requests, host);
     const get = (namespace: string) =>
       limited.request({ method: 'GET', path: `/api/v1/namespaces/${namespace}/pods` });
-    for (let at = 0; at < count * 100; at += 1) void get(`slow-${String(Math.floor(at / 100))}`);
+    for (let at = 0; at < count * 100; at += 1) void get(`slow-${Math.floor(at / 100)}`);
     expect(await get('other')).toMatchObject({ sent: true });
     expect(hanging).toBeLessThan(MAX_REQUESTS.total);
   },
@@ -53,7 +53,7 @@ it(
   { tags: 'long' },
   async () => {
     const world = new PodLockWorld();
-    for (let at = 0; at < 50; at += 1) await world.gated(`pod-${String(at)}`, { permits: '50' });
+    for (let at = 0; at < 50; at += 1) await world.gated(`pod-${at}`, { permits: '50' });
     const { host, requests, lead } = world.operator({ podLocks: true });
     let [pending, maxPending] = [0, 0];
     let isRejecting = true;

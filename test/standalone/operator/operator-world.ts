@@ -136,7 +136,7 @@ export class OperatorWorld {
   async reportTermination(pod: TestPod, more: object = {}): Promise<object> {
     this.#containers += 1;
     const terminated = {
-      containerID: `containerd://${String(this.#containers)}`,
+      containerID: `containerd://${this.#containers}`,
       exitCode: 137,
       reason: 'Error',
       startedAt: seconds(pod.startedAt - 1_000),

@@ -100,9 +100,7 @@ describe('the operator', () => {
     { tags: 'long' },
     async () => {
       const operators = [world.leader(), world.leader()];
-      const pods = await Promise.all(
-        Array.from({ length: 20 }, (_, at) => world.pod(`p-${String(at)}`)),
-      );
+      const pods = await Promise.all(Array.from({ length: 20 }, (_, at) => world.pod(`p-${at}`)));
       for (const pod of pods) {
         await world.time.settled(pod.leasehold.lock(`own-${pod.name}`).acquire());
       }

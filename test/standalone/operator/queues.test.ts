@@ -101,7 +101,7 @@ describe('RevocationQueue', () => {
 
   it('does not let hanging writes in one namespace block another namespace', async () => {
     void queue.run(stopping.signal);
-    for (let at = 0; at < 50; at += 1) void add(`hangs-${String(at)}`, at, 'slow');
+    for (let at = 0; at < 50; at += 1) void add(`hangs-${at}`, at, 'slow');
     await time.advance(0);
     expect(began).toHaveLength(8);
     await time.settled(add('quick', undefined, 'other'), 0);

@@ -20,7 +20,7 @@ const session = newSessionLease({
 /** A Pod whose containers have run since these minutes. */
 function podRunningSince(...minutes: string[]) {
   const containerStatuses = minutes.map((minute, index) => ({
-    name: `c${String(index)}`,
+    name: `c${index}`,
     state: { running: { startedAt: `2026-01-01T00:${minute}:00Z` } },
   }));
   return must(

@@ -283,7 +283,7 @@ describe('a force-deleted Pod', () => {
   /** Adds and deletes many Job Pods whose container has this state. */
   function vanishMany(state: object): void {
     for (let at = 0; at < MANY; at += 1) {
-      const name = `job-${String(at)}`;
+      const name = `job-${at}`;
       vanish(index, pod({ metadata: { name, uid: name }, statuses: { main: { state } } }));
     }
   }

@@ -32,7 +32,7 @@ function newQueue(laneOf: (value: string) => string = String): WorkQueue<string>
 }
 
 function flood(queue: WorkQueue<string>, namespace: string, count: number): void {
-  for (let at = 0; at < count; at += 1) queue.add(`${namespace}/${String(at)}`);
+  for (let at = 0; at < count; at += 1) queue.add(`${namespace}/${at}`);
 }
 
 /** Runs the queue, and returns the batches in the order of their start. */

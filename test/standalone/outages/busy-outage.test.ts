@@ -47,7 +47,7 @@ describe.each(OUTAGES)('during an outage with %s', (_, fault) => {
       const callFor = async (seconds: number): Promise<number> => {
         let timers = 0;
         for (let count = 0; count < 10 * seconds; count += 1) {
-          call(a, `x-${String(Math.round(time.now))}`).catch(() => undefined);
+          call(a, `x-${Math.round(time.now)}`).catch(() => undefined);
           await time.advance(100);
           timers = Math.max(timers, a.host.timers);
         }
@@ -305,7 +305,7 @@ describe('with a TTL of 5 minutes', () => {
     world.injectEach(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const before = world.requests.length;
     await time.settled(
-      Promise.all(Array.from({ length: 100 }, (_, index) => a.acquire(`x-${String(index)}`))),
+      Promise.all(Array.from({ length: 100 }, (_, index) => a.acquire(`x-${index}`))),
     );
     expect(world.requests.slice(before).filter(on('a', 'create'))).toHaveLength(100 + 16);
   });
@@ -313,7 +313,7 @@ describe('with a TTL of 5 minutes', () => {
   it('hedges that replace lost requests do not use up the budget', async () => {
     const { world, time, a } = await start();
     const heal = world.injectEach(on('a', 'create'), { kind: 'lose-request' });
-    const calls = Array.from({ length: 100 }, (_, index) => a.acquire(`x-${String(index)}`));
+    const calls = Array.from({ length: 100 }, (_, index) => a.acquire(`x-${index}`));
     await time.advance(100);
     heal();
     expect((await world.timed(Promise.all(calls))).took).toBeLessThan(1_100);
@@ -337,7 +337,7 @@ describe('with a TTL of 5 minutes', () => {
       const { world, time, a } = await start();
       world.injectEach(on('a', 'create'), { kind });
       const calls = Array.from({ length: 50 }, (_, index) =>
-        outcomeOf(a.acquire(`x-${String(index)}`, { timeout: 1_500 })),
+        outcomeOf(a.acquire(`x-${index}`, { timeout: 1_500 })),
       );
       await time.advance(500);
       expect(a.meter.pending).toBeGreaterThanOrEqual(calls.length);
@@ -443,7 +443,7 @@ describe('with a TTL of 5 minutes', () => {
 it('a standby that never writes stops reopening its watches during an outage', async () => {
   const { world, time, a, b } = await start();
   const options = { ttl: 5 * MINUTE };
-  const names = Array.from({ length: 10 }, (_, index) => `tenant-${String(index)}`);
+  const names = Array.from({ length: 10 }, (_, index) => `tenant-${index}`);
   const terms = await time.settled(
     Promise.all(names.map((name) => a.lead(a.election(name, options)))),
   );

@@ -44,10 +44,7 @@ describe('the TTL table in docs/operations/production.md', () => {
     { tags: 'long' },
     async (row) => {
       for (const begin of phases(row)) {
-        expect(
-          await survives(row.ttl, begin, row.survived),
-          `begun after ${String(begin)} ms`,
-        ).toBe(true);
+        expect(await survives(row.ttl, begin, row.survived), `begun after ${begin} ms`).toBe(true);
       }
     },
   );
@@ -57,9 +54,7 @@ describe('the TTL table in docs/operations/production.md', () => {
     { tags: 'long' },
     async (row) => {
       for (const begin of phases(row)) {
-        expect(await survives(row.ttl, begin, row.lost), `begun after ${String(begin)} ms`).toBe(
-          false,
-        );
+        expect(await survives(row.ttl, begin, row.lost), `begun after ${begin} ms`).toBe(false);
       }
     },
   );

@@ -195,9 +195,7 @@ describe('a long TTL', () => {
     { tags: 'long' },
     async () => {
       const { world, time } = new World();
-      const clients = Array.from({ length: 200 }, (_, n) =>
-        world.process(`p${String(n)}`, { ttl: 300 }),
-      );
+      const clients = Array.from({ length: 200 }, (_, n) => world.process(`p${n}`, { ttl: 300 }));
       const holds = await time.settled(
         Promise.all(clients.map((one) => one.acquire(`of-${one.name}`))),
       );

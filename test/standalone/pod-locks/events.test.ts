@@ -72,7 +72,7 @@ describe('behind a reservation', () => {
 
 test('the Events of waiting Pods and Jobs share the limit of 30 a second', async () => {
   await world.gated('holder');
-  const names = Array.from({ length: 50 }, (_, index) => `job${String(index)}`);
+  const names = Array.from({ length: 50 }, (_, index) => `job${index}`);
   for (const name of names) world.job(name);
   await world.podsOfJobs(...names.map((name) => `${name}-1`));
   for (const total of [60, 100, 100]) {

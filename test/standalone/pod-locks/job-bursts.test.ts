@@ -27,7 +27,7 @@ function delayWrites(writeMs: number): void {
 async function submit(namespace: string, count: number, maxWait = '0s'): Promise<string[]> {
   const body = { metadata: { name: namespace } };
   await world.request({ method: 'POST', path: '/api/v1/namespaces', body });
-  const jobs = Array.from({ length: count }, (_, index) => `${namespace}${String(index)}`);
+  const jobs = Array.from({ length: count }, (_, index) => `${namespace}${index}`);
   for (const name of jobs) {
     world.lockOfJob.set(name, name);
     world.job(name, { ...SCOPE, 'max-wait': maxWait }, {}, { namespace });

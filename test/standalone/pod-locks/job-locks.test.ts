@@ -208,7 +208,7 @@ describe('the parallel Pods of a Job', () => {
     await world.gated('first');
     operator.stop();
     world.job('job', SCOPE, { parallelism: 20 });
-    const names = Array.from({ length: 20 }, (_, index) => `job-${String(10 + index)}`);
+    const names = Array.from({ length: 20 }, (_, index) => `job-${10 + index}`);
     await world.podsOfJobs(...names);
     await world.gated('next');
     await world.operate();

@@ -66,7 +66,7 @@ describe('a Job with max-wait', () => {
 
   test('of 0s gets a free permit, however many Jobs arrive together', async () => {
     operator.stop();
-    const names = Array.from({ length: 30 }, (_, index) => `job${String(index)}`);
+    const names = Array.from({ length: 30 }, (_, index) => `job${index}`);
     for (const name of names) await submit({ ...SCOPE, ...NO_WAIT, permits: '15' }, {}, name);
     await world.operate();
     expect(names.map((name) => world.conditionsOf(name).join())).toEqual(

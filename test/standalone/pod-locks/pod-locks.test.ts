@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 
 function names(count: number, prefix = 'job'): string[] {
-  return Array.from({ length: count }, (_, index) => `${prefix}-${String(count - index)}`);
+  return Array.from({ length: count }, (_, index) => `${prefix}-${count - index}`);
 }
 
 async function finish(name: string): Promise<void> {

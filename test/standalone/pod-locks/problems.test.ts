@@ -31,7 +31,7 @@ function pod(name: string, parts: { metadata?: object; spec?: object; status?: o
  */
 function problems(holders: WaitingPod[], others: LockingPod[], seconds: number, more = {}) {
   const entries = holders.map((holder, index): [string, string] => [
-    `holder.leasehold.dev/a-${String(index)}`,
+    `holder.leasehold.dev/a-${index}`,
     formatPodEntry(holder, { name: 's', uid: 'u' }, undefined, CREATED),
   ]);
   const annotations = { ...Object.fromEntries(entries), ...more };

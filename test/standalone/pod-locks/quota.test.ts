@@ -16,7 +16,7 @@ const EXCEEDED = {
 /** Creates a burst of Pods under a quota on Leases, and then starts an operator. */
 async function burst(quota: number, lockOf: (index: number) => string, writeMs: number) {
   const world = new PodLockWorld();
-  const names = Array.from({ length: PODS }, (_, index) => `job-${String(index)}`);
+  const names = Array.from({ length: PODS }, (_, index) => `job-${index}`);
   for (const [index, name] of names.entries()) {
     const metadata = { name, labels: { 'leasehold.dev/lock': lockOf(index) } };
     const spec = { schedulingGates: [GATE], containers: [{ name: 'main', image: 'x' }] };
@@ -58,13 +58,13 @@ describe.each([20, 1_000])(
   { tags: 'long' },
   (writeMs) => {
     it.each([2, 7, 10])('as many free locks are taken as %i Leases allow', async (quota) => {
-      const { world } = await burst(quota, (index) => `lock-${String(index)}`, writeMs);
+      const { world } = await burst(quota, (index) => `lock-${index}`, writeMs);
       await world.time.advance(120_000);
       expect(world.ungated()).toHaveLength(Math.floor(quota / 2));
     });
 
     it('all Pods with locks of their own run', async () => {
-      const { world, names } = await burst(10, (index) => `lock-${String(index)}`, writeMs);
+      const { world, names } = await burst(10, (index) => `lock-${index}`, writeMs);
       expect((await drain(world, 600)).sort()).toEqual(names.sort());
     });
 

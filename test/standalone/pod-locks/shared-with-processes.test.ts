@@ -19,7 +19,7 @@ beforeEach(async () => {
 });
 
 async function createJobs(count: number): Promise<string[]> {
-  const names = Array.from({ length: count }, (_, index) => `job-${String(index)}`);
+  const names = Array.from({ length: count }, (_, index) => `job-${index}`);
   for (const name of names) await world.gated(name);
   return names;
 }
@@ -96,7 +96,7 @@ describe.for([
   ['some', /^\/api\/v1\/pods$/, 10],
   ['none', /\/pods$/, 8],
 ] as const)('a user who may list the Pods of %s namespaces', ([listed, denied, waiting]) => {
-  test(`sees ${String(waiting)} of 11 waiters in a snapshot and in the live view`, async () => {
+  test(`sees ${waiting} of 11 waiters in a snapshot and in the live view`, async () => {
     await createJobs(10);
     await world.request({
       method: 'POST',

@@ -104,7 +104,7 @@ describe('force-releasing a lock', () => {
     const { world, time, a } = new World();
     // A process watches at most 100 locks. Acquire 100 other locks first, so that the process does not watch lock `x`.
     for (let lock = 0; lock < 100; lock += 1) {
-      await time.settled(a.lock(`other-${String(lock)}`).acquire());
+      await time.settled(a.lock(`other-${lock}`).acquire());
     }
     await time.advance(2_000);
     const held = await time.settled(a.lock('x').acquire());

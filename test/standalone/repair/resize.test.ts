@@ -79,7 +79,7 @@ describe('resuming a semaphore', () => {
       await world.pause(7);
       await world.beginResume()();
       expect(peek(world, 'gpu').metadata.annotations).toEqual({
-        [PERMITS_ANNOTATION]: `limit=${String(permits)} stated=2`,
+        [PERMITS_ANNOTATION]: `limit=${permits} stated=2`,
       });
     },
   );

@@ -47,9 +47,7 @@ describe('revoke', () => {
       await time.advance(3_000);
       a.crash();
       const involved = await locksOf(list, { name, uid });
-      const numbers = involved.map(
-        ({ holds, waits }) => `${String(holds.length)}/${String(waits.length)}`,
-      );
+      const numbers = involved.map(({ holds, waits }) => `${holds.length}/${waits.length}`);
       expect(numbers.toSorted()).toEqual(['0/1', '1/0', '1/0', '1/0']);
       expect(await observe()).toMatchObject({ renewed: false, session: { state: 'present' } });
       const revoked = await admin.revoke(false);

@@ -325,7 +325,7 @@ describe('the present owners of a lock', () => {
   });
 
   it('are limited to ten', async () => {
-    for (let node = 0; node < 11; node += 1) await reserve(`node-${String(node)}`, { permits: 20 });
+    for (let node = 0; node < 11; node += 1) await reserve(`node-${node}`, { permits: 20 });
     expect(await read()).toMatchObject({ reserved: { length: 10 }, isTruncated: true });
   });
 });

@@ -33,7 +33,7 @@ describe.each([15_000, 60_000, 300_000])(
     it('a sidecar runs the next tick', async () => {
       const replicas = await crashed(HOURLY);
       await replicas.advanceTo('01T02:00:01');
-      const pod = new SidecarPod(replicas.cluster, 'pod', `${String(ttl)}ms`);
+      const pod = new SidecarPod(replicas.cluster, 'pod', `${ttl}ms`);
       expect(await pod.request('POST /jobs/report?every=1h&atMost=1m')).toMatchObject({
         status: 200,
       });

@@ -8,7 +8,7 @@ import { UNTIL_FIRST_MS } from '../support/world/job-runners.ts';
 import { World } from '../support/world/world.ts';
 
 const SKIP = { catchUp: 'skip' } as const;
-const night = (day: number): string => `2026-01-0${String(day)}T01:00:00.000Z`;
+const night = (day: number): string => `2026-01-0${day}T01:00:00.000Z`;
 
 /** The first night runs, and then no replica is left. */
 async function afterFirstNight(options = {}): Promise<JobReplicas> {

@@ -91,11 +91,7 @@ describe('a failed job run', () => {
     const { crew, tries, world } = failing(1);
     for (const [index, rate] of [0.9, 1, 1.1].entries()) {
       const how = { rate, skew: (index - 1) * 7 * MINUTE + 400 };
-      crew.start(
-        `p${String(index)}`,
-        { every: '1m', atMost: '30s', retries: 2, backoff: '1s' },
-        how,
-      );
+      crew.start(`p${index}`, { every: '1m', atMost: '30s', retries: 2, backoff: '1s' }, how);
     }
     await world.time.advance(UNTIL_FIRST_MS - 10_000);
     const before = world.requests.length;
@@ -202,7 +198,7 @@ describe('ScheduledJob.tryRun', () => {
     for (const name of ['a', 'b', 'c', 'd']) {
       const job = world.process(name).schedules.job('report', HOURLY);
       const trying = job.tryRun(({ tryNumber }) => {
-        throw new Error(`try ${String(tryNumber)}`);
+        throw new Error(`try ${tryNumber}`);
       });
       results.push(await time.settled(trying.catch((error: unknown) => error)));
     }

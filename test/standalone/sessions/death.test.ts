@@ -6,7 +6,7 @@ import type { VirtualProcess } from '../sim/world/process.ts';
 import { World } from '../support/world/world.ts';
 
 function many(world: World, prefix: string, count: number): VirtualProcess[] {
-  return Array.from({ length: count }, (_, index) => world.process(`${prefix}${String(index)}`));
+  return Array.from({ length: count }, (_, index) => world.process(`${prefix}${index}`));
 }
 
 /** Creates a simulated cluster in which a process named `dead` has just crashed while holding lock `x`. */

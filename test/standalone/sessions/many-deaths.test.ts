@@ -9,7 +9,7 @@ const REACTION_MS = 8_000;
 async function queueOf(length: number, ttl: number) {
   const { world, time } = new World();
   const processes = Array.from({ length }, (_, index) =>
-    world.process(`p${String(index)}`, { ttl: ttl / 1_000 }),
+    world.process(`p${index}`, { ttl: ttl / 1_000 }),
   );
   const held = await time.settled(must(processes[0]).acquire('x'));
   const turns: Promise<string>[] = [];

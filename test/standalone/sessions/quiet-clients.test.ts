@@ -117,7 +117,7 @@ it(
   { tags: 'long' },
   async () => {
     const { world, time } = served();
-    const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${String(n)}`));
+    const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${n}`));
     /**
      * Generates load for `minutes`. Each client requests a random lock about every 4 s. So each of the 16 partitions gets
      * about one request per client per minute.
@@ -125,7 +125,7 @@ it(
     const work = async (minutes: number): Promise<void> => {
       for (let second = 0; second < 60 * minutes; second += 1) {
         for (const one of clients.filter(() => world.random() < 0.25)) {
-          const lock = `order-${String(Math.floor(world.random() * 1_000))}`;
+          const lock = `order-${Math.floor(world.random() * 1_000)}`;
           void acquire(one, lock).then((held) => held.release());
         }
         await time.advance(1_000);

@@ -10,7 +10,7 @@ it('a full cache of sessions evicts the oldest one that no waiter observes', asy
   expect(await time.settled(b.deaths.provenDeadNow(missing, 'y'))).toBe(true);
   const aborted = AbortSignal.abort();
   for (let index = 0; index < 2_000; index += 1)
-    await b.deaths.refresh({ ...holder, session: `s${String(index)}` }, aborted);
+    await b.deaths.refresh({ ...holder, session: `s${index}` }, aborted);
   expect(b.deaths.isDead(missing)).toBe(false);
 
   a.crash();

@@ -11,7 +11,7 @@ const membersOf = (count: number, from = 1): string[] =>
 const members = fc.uniqueArray(
   fc
     .tuple(fc.nat(0xffff_ffff), fc.integer({ min: 1, max: 9 }))
-    .map(([suffix, counter]) => `${suffix.toString(16).padStart(8, '0')}-${String(counter)}`),
+    .map(([suffix, counter]) => `${suffix.toString(16).padStart(8, '0')}-${counter}`),
   { minLength: 1, maxLength: 30 },
 );
 const shards = fc.integer({ min: 1, max: 400 });

@@ -10,7 +10,7 @@ async function ringOf(size: number, gapMs = 0) {
   const { world, time } = new World();
   const members = [];
   for (let index = 0; index < size; index += 1) {
-    const process = world.process(`p${String(index)}`);
+    const process = world.process(`p${index}`);
     const { id } = await time.settled(process.groups.group('workers').join());
     members.push({ id, process });
     await time.advance(gapMs);
@@ -41,7 +41,7 @@ it.each([
 
 it('the shards of three dead neighbors have new owners within 25 s', async () => {
   await using cluster = new TestCluster();
-  const pods = Array.from({ length: 6 }, (_, index) => cluster.process(`p${String(index)}`));
+  const pods = Array.from({ length: 6 }, (_, index) => cluster.process(`p${index}`));
   const owners = new Map<number, string>();
   for (const { leasehold, name } of pods) {
     void leasehold.shards('orders', { count: 12 }).run(({ shard }) => void owners.set(shard, name));

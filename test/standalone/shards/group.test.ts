@@ -103,9 +103,7 @@ describe('a group', () => {
     { tags: 'long' },
     async () => {
       const { world, time } = new World();
-      const processes = Array.from({ length: 12 }, (_, index) =>
-        world.process(`p${String(index)}`),
-      );
+      const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${index}`));
       const memberships: Membership[] = [];
       for (const process of processes) memberships.push(await time.settled(join(process)));
       const writes = world
@@ -131,7 +129,7 @@ describe('a group', () => {
 
   it('lets 40 processes join concurrently with a few requests each', { tags: 'long' }, async () => {
     const { world, time } = new World();
-    const processes = Array.from({ length: 40 }, (_, index) => world.process(`p${String(index)}`));
+    const processes = Array.from({ length: 40 }, (_, index) => world.process(`p${index}`));
     const memberships = await time.settled(Promise.all(processes.map((one) => join(one))), 120_000);
     expect(await seenBy(world, world.process('o'))).toHaveLength(40);
     const requests = world.requestsOn('workers').filter((request) => !request.endsWith('watch'));
@@ -145,9 +143,7 @@ describe('a group', () => {
     { tags: 'long' },
     async () => {
       const { world, time } = new World();
-      const processes = Array.from({ length: 30 }, (_, index) =>
-        world.process(`p${String(index)}`),
-      );
+      const processes = Array.from({ length: 30 }, (_, index) => world.process(`p${index}`));
       for (const process of processes) await time.settled(join(process));
       await time.advance(5_000);
       for (const process of processes.slice(1)) process.crash();

@@ -130,10 +130,7 @@ describe('the sidecar endpoint /leader', () => {
   test.each([1, 3, 5])(
     'given %i Pods that each poll once a minute, responds with 200 to at least one Pod per minute',
     async (count) => {
-      const pods = Array.from(
-        { length: count },
-        (_, n) => new SidecarPod(cluster, `pod-${String(n)}`),
-      );
+      const pods = Array.from({ length: count }, (_, n) => new SidecarPod(cluster, `pod-${n}`));
       for (let minute = 0; minute < 4; minute += 1) {
         const responses = [];
         for (const pod of pods) {

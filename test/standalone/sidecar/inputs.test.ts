@@ -57,7 +57,7 @@ test.each(OPERATIONS)(
         const path = template.replaceAll(/\{(.*?)\}/g, (_, key) =>
           location === 'path' && key === name
             ? encodeURIComponent(text)
-            : `n${String(count)}`.padEnd(16, 'n'),
+            : `n${count}`.padEnd(16, 'n'),
         );
         const fields = Object.entries(requiredOf(id, name))
           .filter(([key]) => key !== name)
@@ -71,7 +71,7 @@ test.each(OPERATIONS)(
         send().catch((error: unknown) => {
           const { status, message } = toErrorResponse(error);
           if (status === 500 || /[\p{Cc}\p{Cf}]/u.test(message))
-            wrong.push(`${name}=${json.slice(0, 40)}: ${String(status)} ${message.slice(0, 200)}`);
+            wrong.push(`${name}=${json.slice(0, 40)}: ${status} ${message.slice(0, 200)}`);
         });
       }
     }

@@ -159,9 +159,9 @@ describe.each(['', '/servers/orders'])('a lock at the sidecar endpoint %s/locks'
 
   test('can be taken again at once with atLeast=0', async () => {
     for (const [id, pod] of [a, a, b].entries()) {
-      const taken = await pod.request(`POST ${lock}?id=${String(id)}&wait=0&atLeast=0`);
+      const taken = await pod.request(`POST ${lock}?id=${id}&wait=0&atLeast=0`);
       expect(taken).toMatchObject({ status: 200 });
-      await pod.request(`DELETE ${lock}/${String(id)}`);
+      await pod.request(`DELETE ${lock}/${id}`);
     }
   });
 });

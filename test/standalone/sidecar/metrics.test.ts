@@ -5,7 +5,7 @@ it('the runs of all jobs after the first 100 share one series', async () => {
   const { meters, registry } = new SidecarMetrics(0);
   const run = { tick: '', attempt: '', outcome: 'done', ranMs: 1, confirmed: true } as const;
   for (const id of [...Array(150).keys(), 0])
-    meters.recordRun({ type: 'run-ended', schedule: `report-${String(id)}`, ...run }, 1);
+    meters.recordRun({ type: 'run-ended', schedule: `report-${id}`, ...run }, 1);
   const counts = (await registry.metrics()).matchAll(
     /^leasehold_job_run_seconds_count\{leasehold_job="(.*?)".* (\d+)$/gm,
   );

@@ -32,7 +32,7 @@ async function serve(env: NodeJS.ProcessEnv) {
     Promise.all(
       requests.map((request) => {
         const [method = '', path = ''] = request.split(' ');
-        return fetch(`http://127.0.0.1:${String(port)}${path}`, { method }).then(
+        return fetch(`http://127.0.0.1:${port}${path}`, { method }).then(
           ({ status }) => status,
           () => 'dropped' as const,
         );

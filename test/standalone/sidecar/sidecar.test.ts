@@ -276,7 +276,7 @@ test('a lock request gets 503, not 423, if it times out during an API server out
 
 test('the sidecar responds with 429 at its limit of 1,000 held or awaited locks', async () => {
   await Promise.all(
-    Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${String(n)}`)),
+    Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${n}`)),
   );
   expect(await call('POST /locks/x?mode=read')).toMatchObject({
     status: 429,
@@ -291,8 +291,8 @@ test(
   { tags: 'long' },
   async () => {
     for (let n = 0; n < 100; n += 1) {
-      await other.leasehold.lock(`x${String(n)}`).acquire();
-      await call(`GET /leader/x${String(n)}`);
+      await other.leasehold.lock(`x${n}`).acquire();
+      await call(`GET /leader/x${n}`);
     }
     await cluster.advance('1m');
     expect(await call('GET /leader/y')).toMatchObject({ status: 200, name: 'pod' });
@@ -328,10 +328,10 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       const one = Math.floor(random() * 2);
       const ids = [...known.keys()];
       const id = ids[Math.floor(random() * ids.length)] ?? 'first';
-      const hold = `hold=${String(1 + Math.floor(random() * 20))}s`;
+      const hold = `hold=${1 + Math.floor(random() * 20)}s`;
       const dice = random();
       if (dice < 0.2 || ids.length === 0) {
-        const next = `program-${String(turn)}`;
+        const next = `program-${turn}`;
         known.set(next, sidecars[one] ?? sidecar);
         void send(next, `POST /locks/x?id=${next}&${hold}&wait=${dice < 0.05 ? '0' : '20s'}`);
       } else if (dice < 0.3) void send(id, `POST /locks/x?id=${id}`);

@@ -19,7 +19,7 @@ const FAILED_SEEDS = [
 ];
 
 for (const { seed, scenario, rule } of FAILED_SEEDS) {
-  it(`${scenario}, seed ${String(seed)}: ${rule}`, async () => {
+  it(`${scenario}, seed ${seed}: ${rule}`, async () => {
     const { failure } = await simulate(seed, scenario);
     expect(failure && renderFailure(failure, 200)).toBeUndefined();
   });

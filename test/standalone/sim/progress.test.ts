@@ -19,7 +19,7 @@ function wait(holderAt: (second: number) => string | undefined): void {
 }
 
 it('accepts a long wait behind many different processes', () => {
-  expect(() => wait((second) => `p${String(second)}`)).not.toThrow();
+  expect(() => wait((second) => `p${second}`)).not.toThrow();
 });
 
 it('detects a lock that stays idle', () => {
@@ -27,9 +27,7 @@ it('detects a lock that stays idle', () => {
 });
 
 it('detects stalls that exceed the bound only in total', () => {
-  expect(() => wait((second) => (second % 9 === 0 ? `p${String(second)}` : undefined))).toThrow(
-    'in total',
-  );
+  expect(() => wait((second) => (second % 9 === 0 ? `p${second}` : undefined))).toThrow('in total');
 });
 
 it('detects a waiter that starves while the lock is busy', () => {

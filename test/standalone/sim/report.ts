@@ -23,8 +23,8 @@ export function render(tally: Tally, seconds: number): string {
   const lines = [
     ['seeds', String(tally.seeds)],
     ['lock operations', String(tally.operations)],
-    ['protected writes', `${String(tally.writes.accepted)} accepted`],
-    ['stale writes', `${String(tally.writes.refused)} refused`],
+    ['protected writes', `${tally.writes.accepted} accepted`],
+    ['stale writes', `${tally.writes.refused} refused`],
     ['simulated hours', hours.toFixed(1)],
     ['seconds', seconds.toFixed(1)],
     ['hours per second', (hours / seconds).toFixed(2)],
@@ -41,11 +41,11 @@ export function renderFailure(failure: Failure, maxLines: number): string {
   const { seed, scenario, timeline } = failure;
   const left = timeline.length - maxLines;
   return [
-    ...(left > 0 ? [`(${String(left)} lines before: --lines ${String(timeline.length)})`] : []),
+    ...(left > 0 ? [`(${left} lines before: --lines ${timeline.length})`] : []),
     ...timeline.slice(-maxLines),
     '',
     headlineOf(failure),
-    `seed      ${String(seed)}`,
+    `seed      ${seed}`,
     `scenario  ${scenario}`,
     `replay    ${replayCommand(failure)}`,
   ].join('\n');
@@ -58,9 +58,9 @@ export function renderFailedSeeds(failed: readonly FailedSeed[]): string {
   const lines = failed
     .toSorted((a, b) => a.seed - b.seed)
     .map((one) => `  ${(one.invariant ?? 'error').padEnd(30)} ${replayCommand(one)}`);
-  return [`${'failed seeds'.padEnd(32)} ${String(failed.length)}`, ...lines].join('\n');
+  return [`${'failed seeds'.padEnd(32)} ${failed.length}`, ...lines].join('\n');
 }
 
 function replayCommand({ seed, scenario }: FailedSeed): string {
-  return `npm run sim -- --seed ${String(seed)} --scenario ${scenario}`;
+  return `npm run sim -- --seed ${seed} --scenario ${scenario}`;
 }

@@ -51,7 +51,7 @@ async function main(): Promise<number> {
   };
   const lines = numberOf('lines', values.seeds === undefined ? 200 : 40);
   process.stdout.write(`${'commit'.padEnd(32)} ${commit()}\n`);
-  process.stdout.write(`${'first seed'.padEnd(32)} ${String(first)}\n`);
+  process.stdout.write(`${'first seed'.padEnd(32)} ${first}\n`);
   const failed: FailedSeed[] = [];
   const { tally, seconds } = await campaign({
     ...options,
@@ -69,7 +69,7 @@ async function main(): Promise<number> {
   }
   if (values.operations !== undefined && tally.operations < operations) {
     fail(
-      `only ${String(tally.operations)} of ${String(operations)} lock operations ran: ` +
+      `only ${tally.operations} of ${operations} lock operations ran: ` +
         'raise --minutes or --seeds',
     );
   }

@@ -20,7 +20,7 @@ export function timelineOf(world: World): string[] {
 function resultOf({ result, fault }: SentRequest): string {
   const met = fault === undefined ? '' : ` (${text(fault)})`;
   if (!result) return `nothing${met}`;
-  if (result.kind === 'refused') return `${String(result.status)} ${result.reason}${met}`;
+  if (result.kind === 'refused') return `${result.status} ${result.reason}${met}`;
   return `${result.kind}${met}`;
 }
 

@@ -243,7 +243,7 @@ describe('a counter write that fails or loses its response', () => {
       const adding = rejection(orders(a).add(1));
       await time.advance(50);
       for (let other = 0; other < 64; other += 1) {
-        await time.settled(orders(world.process(`p${String(other)}`)).add(1));
+        await time.settled(orders(world.process(`p${other}`)).add(1));
       }
       expect(await time.settled(adding)).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
       expect(stored(world)).toBe('68');

@@ -6,7 +6,7 @@ import { World } from '../support/world/world.ts';
 
 const add = (process: VirtualProcess, options = {}) => process.shared.counter('x').add(1, options);
 const processesOf = (world: World, length: number) =>
-  Array.from({ length }, (_, index) => world.process(`p${String(index)}`));
+  Array.from({ length }, (_, index) => world.process(`p${index}`));
 
 describe.each([
   ['counter', (process: VirtualProcess) => add(process)],

@@ -20,7 +20,7 @@ it('a stored barrier counts the party that has arrived', async () => {
 });
 
 it.each([1, 2])('a state file of format %i keeps its objects, and tokens grow', async (format) => {
-  const { file, tokens } = readFixture(`state-file-${String(format)}`) as {
+  const { file, tokens } = readFixture(`state-file-${format}`) as {
     file: object;
     tokens: { x: string };
   };

@@ -80,8 +80,8 @@ describe('the announcement file, which lists the sessions and locks of a supervi
     const announcement = announce();
     announcement.sessionBegan(session);
     for (let cycle = 0; cycle < 1_000; cycle += 1) {
-      announcement.attemptBegan(session.name, `1f9a3c21-${String(cycle)}`, `lock-${String(cycle)}`);
-      if (cycle < 998) announcement.attemptSettled(`1f9a3c21-${String(cycle)}`);
+      announcement.attemptBegan(session.name, `1f9a3c21-${cycle}`, `lock-${cycle}`);
+      if (cycle < 998) announcement.attemptSettled(`1f9a3c21-${cycle}`);
     }
     announcement.attemptSettled('1f9a3c21-998');
     announcement.attemptBegan(session.name, '1f9a3c21-1000', 'x');

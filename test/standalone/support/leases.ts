@@ -48,7 +48,7 @@ export function session(
 export function entry(of: string, fields: Readonly<Record<string, string | number>> = {}): string {
   const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...fields };
   return Object.entries(all)
-    .map(([word, value]) => `${word}=${String(value)}`)
+    .map(([word, value]) => `${word}=${value}`)
     .join(' ');
 }
 

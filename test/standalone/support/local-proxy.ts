@@ -40,7 +40,7 @@ export async function httpProxy({
       proxy.credentials.push(headers['proxy-authorization'] ?? '');
       if (status === 'none') return;
       if (status !== 200) {
-        client.end(`HTTP/1.1 ${String(status)} No\r\n\r\n`);
+        client.end(`HTTP/1.1 ${status} No\r\n\r\n`);
         return;
       }
       client.write('HTTP/1.1 200 OK\r\n\r\n');
@@ -76,7 +76,7 @@ async function serveSocks(client: Socket, proxy: LocalProxy): Promise<void> {
   // SOCKS address type 3 is a hostname. Otherwise the address is the 4 bytes of an IPv4 address.
   const host = request.readUInt8(3) === 3 ? address.toString('utf8', 1) : [...address].join('.');
   const port = request.readUInt16BE(end);
-  proxy.targets.push(`${host}:${String(port)}`);
+  proxy.targets.push(`${host}:${port}`);
   client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
   join(client, port);
 }

@@ -50,7 +50,7 @@ export async function listening(server: Server) {
 
 /** Returns connection settings for an HTTP server on localhost. The default is port 1, where nothing listens. */
 export function accessTo(port = 1, settings: Partial<ClusterAccess> = {}): ClusterAccess {
-  const server = `http://127.0.0.1:${String(port)}`;
+  const server = `http://127.0.0.1:${port}`;
   const whole = { server, namespace: 'default', source: 'a test', tls: {} };
   // Copy property descriptors instead of values. Some tests define a setting as a getter in order to change the setting
   // later.

@@ -38,5 +38,5 @@ export class BestScores implements AsyncDisposable {
 }
 
 function keyOf(cell: AnyCell, seeds: number): string {
-  return `${nameOf(cell)}, ${String(seeds)} ${seeds === 1 ? 'seed' : 'seeds'}`;
+  return `${nameOf(cell)}, ${seeds} ${seeds === 1 ? 'seed' : 'seeds'}`;
 }

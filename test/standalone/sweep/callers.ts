@@ -15,7 +15,7 @@ export interface Callers {
 }
 
 const work = (): Promise<void> => sleep(20);
-const nameOf = (index: number): string => `order-${String(index)}`;
+const nameOf = (index: number): string => `order-${index}`;
 const isUnlimited = (index: number): boolean => index % 20 === 0;
 
 const mixed: Callers['call'] = (client, index) =>

@@ -22,9 +22,9 @@ export function isLight(cell: AnyCell): boolean {
 
 export function nameOf(cell: AnyCell): string {
   if ('incident' in cell)
-    return `${cell.incident} ${cell.program} ${String(cell.latencyMs)}ms ttl=${cell.ttl}`;
+    return `${cell.incident} ${cell.program} ${cell.latencyMs}ms ttl=${cell.ttl}`;
   const { fault, callers, latencyMs, perSecond } = cell;
-  return `${fault} ${callers} ${String(latencyMs)}ms ${String(perSecond)}/s`;
+  return `${fault} ${callers} ${latencyMs}ms ${perSecond}/s`;
 }
 
 function grid(

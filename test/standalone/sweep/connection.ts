@@ -37,7 +37,7 @@ export class Connection extends Duplex {
     const headers = Object.entries({ ...response.headers, 'transfer-encoding': 'chunked' })
       .filter(([name]) => name !== 'content-length')
       .map(([name, value]) => `${name}: ${value}\r\n`);
-    const head = `HTTP/1.1 ${String(response.status)} -\r\n${headers.join('')}\r\n`;
+    const head = `HTTP/1.1 ${response.status} -\r\n${headers.join('')}\r\n`;
     if ('body' in response) {
       this.#send(head + chunkOf(response.body) + chunkOf(''));
       return;

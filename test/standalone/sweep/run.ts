@@ -40,7 +40,7 @@ for (const cell of cells) {
   printRow(name, [...scores.map(format), verdict]);
   if (verdict === 'WORSE') failures += 1;
 }
-console.log(`\n${String(failures)} of ${String(cells.length)} cells are worse than a release.`);
+console.log(`\n${failures} of ${cells.length} cells are worse than a release.`);
 if (failures > 0) process.exitCode = 1;
 
 async function compare(cell: AnyCell, seeds: number) {
@@ -50,7 +50,7 @@ async function compare(cell: AnyCell, seeds: number) {
 }
 
 function format({ successes, lostHolds }: Score): string {
-  return successes.toFixed(0) + (lostHolds > 0 ? ` (${String(lostHolds)})` : '');
+  return successes.toFixed(0) + (lostHolds > 0 ? ` (${lostHolds})` : '');
 }
 
 function printRow(name: string, columns: readonly string[]): void {

@@ -17,7 +17,7 @@ function withSession(): TestApiServer {
 }
 
 function timeAt(second: number): string {
-  return `2026-01-01T00:16:${String(second)}.000000Z`;
+  return `2026-01-01T00:16:${second}.000000Z`;
 }
 
 function stored({ handler }: TestApiServer): KubeObject {

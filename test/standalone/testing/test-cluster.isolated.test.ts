@@ -178,7 +178,7 @@ describe('a lock server in a test cluster', () => {
       await using cluster = new TestCluster();
       const servers = [cluster.server('orders'), cluster.server('orders')];
       const { leasehold } = cluster.process('first');
-      const locks = Array.from({ length: 20 }, (_, order) => `order-${String(order)}`);
+      const locks = Array.from({ length: 20 }, (_, order) => `order-${order}`);
       const held = await cluster.settled(
         Promise.all(locks.map((lock) => leasehold.server('orders').lock(lock).acquire())),
       );

@@ -66,8 +66,8 @@ test('fails if npm ci fails', () => {
 
 test('names the required Node on an older one, and installs nothing', () => {
   remove('node_modules');
-  const older = `Object.defineProperty(process.versions, 'node', { value: '${String(MIN_NODE_VERSION - 1)}.9.0' })`;
+  const older = `Object.defineProperty(process.versions, 'node', { value: '${MIN_NODE_VERSION - 1}.9.0' })`;
   const { status, stderr, calls } = run(0, ['--import', `data:text/javascript,${older}`]);
   expect({ status, calls }).toEqual({ status: 1, calls: '' });
-  expect(stderr).toContain(`Node ${String(MIN_NODE_VERSION)} or later is needed`);
+  expect(stderr).toContain(`Node ${MIN_NODE_VERSION} or later is needed`);
 });

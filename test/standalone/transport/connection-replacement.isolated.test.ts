@@ -38,9 +38,7 @@ test('a connection is kept after a conflict, but a hedged request opens a new on
 test('hedged requests share a connection just after all were dropped', async () => {
   const seen = new Set<Socket>();
   const port = await listen(
-    createServer(({ socket }, response) =>
-      response.end(`{ "n": ${String(seen.add(socket).size)} }`),
-    ),
+    createServer(({ socket }, response) => response.end(`{ "n": ${seen.add(socket).size} }`)),
   );
   const transport = transportTo(port, {}, { ...systemClock(), now: () => 0 });
   await transport.request(GET);

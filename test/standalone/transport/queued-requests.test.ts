@@ -25,7 +25,7 @@ async function sendOverOneConnection() {
       response.end();
     }),
   );
-  const server = `https://127.0.0.1:${String(port)}`;
+  const server = `https://127.0.0.1:${port}`;
   const access = accessTo(port, { server, tls: { ca: authority.certificate } });
   const sockets = new Sockets(access, clock, { ...MAX_SOCKETS, requests: 1 });
   const connections = new ConnectionManager(new Endpoint(access, clock), sockets, clock);

@@ -17,7 +17,7 @@ async function watching() {
   const { port } = await startServer(authority, '127.0.0.1');
   const time = new VirtualTime();
   const clock = new VirtualHost(time);
-  const server = `https://127.0.0.1:${String(port)}`;
+  const server = `https://127.0.0.1:${port}`;
   const access = accessTo(port, { server, tls: { ca: authority.certificate } });
   const connections = new SharedConnections(access, new Endpoint(access, clock), clock);
   onTestFinished(() => connections.close());

@@ -21,7 +21,7 @@ async function connected() {
   const port = await listen(server);
   const settings = { tls: { ca: authority.certificate } };
   const transport = transportTo(port, {
-    server: `https://127.0.0.1:${String(port)}`,
+    server: `https://127.0.0.1:${port}`,
     get tls() {
       return settings.tls;
     },

@@ -194,7 +194,7 @@ it('keeps the path prefix of the server URL, as Rancher requires', async () => {
     response.writeHead(200).end('{}');
   });
   const transport = transportTo(undefined, {
-    server: `http://127.0.0.1:${String(await listen(server))}/k8s/clusters/c-abc/`,
+    server: `http://127.0.0.1:${await listen(server)}/k8s/clusters/c-abc/`,
   });
   await transport.request({ method: 'GET', path: '/leases' });
   await transport.openWatch('/leases', { watch: 'true' }, 1_000, new AbortController().signal);
@@ -229,7 +229,7 @@ it('reports the warnings of the API server, for requests and watches', async () 
 it('reports a write as unsent if the TLS handshake does not finish before the deadline', async () => {
   const port = await listen(createTcpServer());
   const transport = transportTo(undefined, {
-    server: `https://127.0.0.1:${String(port)}`,
+    server: `https://127.0.0.1:${port}`,
     tls: { rejectUnauthorized: false },
   });
   const outcome = await transport.request({ method: 'PUT', path: '/x', body: {}, deadline: 300 });
@@ -240,7 +240,7 @@ it('reports a write as sent if a new TLS connection is reset after the handshake
   const { ca, certificate, key } = createServingCertificate(Date.now(), 'test');
   const server = createHttpsServer({ cert: certificate, key }, ({ socket }) => socket.destroy());
   const transport = transportTo(undefined, {
-    server: `https://127.0.0.1:${String(await listen(server))}`,
+    server: `https://127.0.0.1:${await listen(server)}`,
     tls: { ca },
   });
   const outcome = await transport.request({ method: 'PUT', path: '/x', body: {} });

@@ -17,7 +17,7 @@ async function serve(
   const { port, sockets } = server;
   let tls = { ca: authority.certificate };
   const transport = transportTo(port, {
-    server: `https://127.0.0.1:${String(port)}/prefix`,
+    server: `https://127.0.0.1:${port}/prefix`,
     get tls() {
       return tls;
     },

@@ -49,7 +49,7 @@ function start() {
   const [a, b] = [world.process('a', LONG_TTL), world.process('b', LONG_TTL)];
   const startWaits = (startWait: StartWait, length: number): Promise<Wait[]> =>
     world.time.settled(
-      Promise.all(Array.from({ length }, (_, index) => startWait(a, b, `x-${String(index)}`))),
+      Promise.all(Array.from({ length }, (_, index) => startWait(a, b, `x-${index}`))),
     );
   const silenceWatches = (): void => {
     for (const watch of b.requests.watches) watch.silence();

@@ -9,7 +9,7 @@ function listWithExpiries(expiries: number) {
     const isFirstPage = !query?.continue;
     if (isFirstPage) lists += 1;
     else if (lists <= expiries) return refused(GONE);
-    const name = `${isFirstPage ? 'first' : 'second'}-${String(lists)}`;
+    const name = `${isFirstPage ? 'first' : 'second'}-${lists}`;
     const metadata = { resourceVersion: '1', continue: isFirstPage ? 'token' : '' };
     return { ...DONE, body: { metadata, items: [{ metadata: { name } }] } };
   });

@@ -215,7 +215,7 @@ it.each([
     view.startWatch();
     for (let step = 0; step < 5; step += 1) {
       // The server sends bookmarks only if some Lease has changed.
-      served.create(`other-${String(step)}`);
+      served.create(`other-${step}`);
       recorded.all.length = 0;
       await served.time.advance(45_000);
     }

@@ -24,7 +24,7 @@ async function list(sizes: readonly number[]) {
     response.write(`{"metadata":${JSON.stringify(metadata)},"items":[`);
     const writeFrom = (index: number): void => {
       if (index === to) return void response.end(']}');
-      const item = `{"metadata":{"resourceVersion":"${String(index)}"},"data":"${'x'.repeat(sizes[index] ?? 0)}"}`;
+      const item = `{"metadata":{"resourceVersion":"${index}"},"data":"${'x'.repeat(sizes[index] ?? 0)}"}`;
       response.write(index === from ? item : `,${item}`, (error) => {
         if (!error) writeFrom(index + 1);
       });

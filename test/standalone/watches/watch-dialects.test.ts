@@ -166,14 +166,14 @@ describe.each<[WatchDialect, Limits]>([
     'long-held locks cause no requests except session renewals and occasional polls',
     { tags: 'long' },
     async () => {
-      const names = Array.from({ length: 20 }, (_, index) => `quiet-${String(index)}`);
+      const names = Array.from({ length: 20 }, (_, index) => `quiet-${index}`);
       await served.time.settled(
         Promise.all(names.map((name) => first.leasehold.lock(name).acquire())),
       );
       void next.leasehold.lock('quiet-0').acquire();
       await served.time.advance(60_000);
       // Write other Leases, so that the resourceVersions of the locks drop out of the API server's watch cache.
-      for (let count = 0; count < 200; count += 1) served.create(`other-${String(count)}`);
+      for (let count = 0; count < 200; count += 1) served.create(`other-${count}`);
       first.reconnect();
       await served.time.advance(60_000);
       const before = requests;

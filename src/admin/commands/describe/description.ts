@@ -122,12 +122,12 @@ function* scheduleLines(view: ScheduleView): Generator<string> {
 function* serverLines(view: LockServerView): Generator<string> {
   const { servers, parts, partsWithoutServer } = view;
   const missing = partsWithoutServer.length;
-  const without = missing === 0 ? '' : `; ${String(missing)} of them without a server`;
+  const without = missing === 0 ? '' : `; ${missing} of them without a server`;
   yield* fieldLines([
     ['Lock server', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(view.state)],
-    ['Partitions', `${String(parts)}${without}`],
+    ['Partitions', `${parts}${without}`],
     ['Servers', servers.length === 0 ? 'none running' : String(servers.length)],
   ]);
   for (const { session, sessionState, pod, address, parts: own } of servers) {
@@ -193,12 +193,12 @@ function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string 
 function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
   if (candidates.length === 0) return;
   yield '';
-  const listed = `${String(candidates.length)} with a priority, highest first`;
+  const listed = `${candidates.length} with a priority, highest first`;
   yield* fieldLines([['Candidates', listed]]);
   for (const { identity, priority, session, sessionState } of candidates) {
     const leads = identity === leader ? ', leads' : '';
     const state = sessionState === 'live' ? '' : `: ${coloured(sessionState)}`;
-    yield `  ${printable(identity)}: priority ${String(priority)}${leads}, session ${printable(session)}${state}`;
+    yield `  ${printable(identity)}: priority ${priority}${leads}, session ${printable(session)}${state}`;
   }
 }
 
@@ -259,7 +259,7 @@ function stateFields(view: StateView): Field[] {
     ...whereFields(view),
     ['Value', coloured(printable(says))],
     ['Changed', agoText(changedAgoSeconds, changed)],
-    ['Writes', `${String(writes)} so far`],
+    ['Writes', `${writes} so far`],
   ];
 }
 
@@ -289,7 +289,7 @@ function* eventLines(
   if (eventsFailure !== undefined) yield* hangingLines('  ', printable(eventsFailure), width);
   for (const { time, reason, message, type, count } of events ?? []) {
     const age = time === null ? '?' : durationText(Math.max(0, (at - Date.parse(time)) / 1_000));
-    const what = `${reason}${count > 1 ? ` (${String(count)} times)` : ''}: ${message}`;
+    const what = `${reason}${count > 1 ? ` (${count} times)` : ''}: ${message}`;
     for (const line of hangingLines(`  ${age.padEnd(6)} `, printable(what), width)) {
       yield type === 'Warning' ? paintStdout('yellow', line) : line;
     }

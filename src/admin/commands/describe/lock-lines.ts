@@ -78,7 +78,7 @@ export function* lockLines(
   yield* fieldLines([['Queue', shown === 0 ? 'nobody waits' : waiting(view)]]);
   if (shown > 0) yield* queueLines({ ...view, beyondQueue }, width);
   const more = (view.waiting ?? 0) - shown;
-  if (more > 0) yield `  and ${String(more)} more${view.pods ? `: ${listPodsCommand(view)}` : ''}`;
+  if (more > 0) yield `  and ${more} more${view.pods ? `: ${listPodsCommand(view)}` : ''}`;
   // Pods wait outside the record only if it has no room for them.
   const podHolders = view.holders.filter(({ podLock }) => podLock).length;
   if (view.queue.some(({ podLock }) => podLock) || podHolders >= MAX_POD_ENTRIES) {
@@ -132,20 +132,17 @@ function holdersFields(view: LockView): Field[] {
   const permits = semaphorePermits(view);
   if (permits) {
     const { held, limit, stated, resized } = permits;
-    const excess =
-      held > limit ? `, ${String(held - limit)} over the limit: their holders keep them` : '';
+    const excess = held > limit ? `, ${held - limit} over the limit: their holders keep them` : '';
     const numbers = [...holders, ...view.queue].map(({ statedPermits }) => statedPermits);
     const change = `to ${counted(limit, 'permit')}; ${configuredText(stated, numbers)}`;
     return [
-      ['Permits', `${String(held)} of ${String(limit)} held${excess}`],
+      ['Permits', `${held} of ${limit} held${excess}`],
       ['Resized', resized ? change : undefined],
     ];
   }
   if (isGroup({ holders })) return [['Members', String(holders.length)]];
   if (mode !== 'shared' || holders.length === 0) return [];
-  return [
-    ['Readers', `${String(holding)}; a writer waits until all readers have released the lock`],
-  ];
+  return [['Readers', `${holding}; a writer waits until all readers have released the lock`]];
 }
 
 function attemptText(entry: EntryView): string {
@@ -158,7 +155,7 @@ function waiting({ queue, longestWaitSeconds, waiting: all = queue.length }: Loc
     longestWaitSeconds,
     (wait) => `, the longest for ${durationText(wait)}`,
   );
-  return `${String(all)} waiting${longest ?? ''}; in queue order`;
+  return `${all} waiting${longest ?? ''}; in queue order`;
 }
 
 function sessionText(entry: EntryView): string {

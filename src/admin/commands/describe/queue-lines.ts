@@ -107,7 +107,7 @@ export function notesOf(entry: EntryView): string[] {
       ? 'challenged: a waiter asks whether this lock request is still active'
       : '',
     entry.formatVersion > 1
-      ? `written by a newer leasehold (format ${String(entry.formatVersion)}), so this version never edits it`
+      ? `written by a newer leasehold (format ${entry.formatVersion}), so this version never edits it`
       : '',
   ].filter((note) => note !== '');
 }

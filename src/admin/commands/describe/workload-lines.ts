@@ -22,7 +22,7 @@ export function* workloadLines(
     ['Namespace', namespace],
   ]);
   for (const { relation, position, facts } of uses) {
-    const place = position === undefined ? '' : `, as number ${String(position)} in the queue`;
+    const place = position === undefined ? '' : `, as number ${position} in the queue`;
     const text = `${facts.kind} ${printable(facts.name)}${where(facts.namespace)}${place}`;
     yield* fieldLines([[TITLES[relation], text]]);
   }

@@ -9,7 +9,7 @@ export function checkElections({ facts }: Snapshot): Finding[] {
     const { name, namespace, durationSeconds } = fact;
     const renewDeadlineSeconds = fact.timing.validForMs / 1_000;
     if (renewDeadlineSeconds >= durationSeconds / 2) return [];
-    const ttl = `${String(durationSeconds)}s`;
+    const ttl = `${durationSeconds}s`;
     return [
       {
         check: 'election-ttl',

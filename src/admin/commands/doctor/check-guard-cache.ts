@@ -73,7 +73,7 @@ function judgeCacheAge(ageMs: number, namespace: string, isEnforced: boolean): F
     const message = "the API server's cache of Leases for the guard is up to date";
     return { ...base, level: 'good', message };
   }
-  const message = `the API server's cache of Leases for admission policies has not been updated for ${String(Math.round(ageMs / 1_000))}s. Where the guard is enforced, it accepts stolen locks, and keeps waiters from removing dead holders`;
+  const message = `the API server's cache of Leases for admission policies has not been updated for ${Math.round(ageMs / 1_000)}s. Where the guard is enforced, it accepts stolen locks, and keeps waiters from removing dead holders`;
   const cure =
     'restart every kube-apiserver; on a managed cluster, upgrade the control plane or ask the provider';
   if (!isEnforced) return { ...base, level: 'warning', message, remedy: cure };

@@ -45,7 +45,7 @@ export async function checkReads(
   }
   const latency = latencyOf(times);
   return {
-    finding: rateLatency('latency', `${String(times.length)} reads of a Lease`, latency, ttl),
+    finding: rateLatency('latency', `${times.length} reads of a Lease`, latency, ttl),
     latency,
   };
 }
@@ -72,7 +72,7 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
   }
   return rateLatency(
     'writes',
-    `${String(times.length)} creates and deletes of a Lease`,
+    `${times.length} creates and deletes of a Lease`,
     latencyOf(times),
     ttl,
   );
@@ -178,9 +178,9 @@ function failed(
 }
 
 function seconds(value: number): string {
-  return `${String(Math.round(value / 100) / 10)}s`;
+  return `${Math.round(value / 100) / 10}s`;
 }
 
 function milliseconds(value: number): string {
-  return value < 10 ? `${value.toFixed(1)}ms` : `${String(Math.round(value))}ms`;
+  return value < 10 ? `${value.toFixed(1)}ms` : `${Math.round(value)}ms`;
 }

@@ -68,7 +68,7 @@ function silentSessions({ at, locks, sessions, sessionsWith }: NamespaceLeases):
   const shown = blocking.length > 0 ? blocking : silent;
   if (!shown[0]) {
     const all =
-      total === 1 ? '1 session, renewed on time' : `${String(total)} sessions, all renewed on time`;
+      total === 1 ? '1 session, renewed on time' : `${total} sessions, all renewed on time`;
     return {
       check: 'sessions',
       level: 'good',
@@ -79,7 +79,7 @@ function silentSessions({ at, locks, sessions, sessionsWith }: NamespaceLeases):
   const named = shown.map(({ lease }) => lease);
   return {
     ...findingOf('sessions', shown[0].problem, at, data),
-    message: `${count(silent, 'session')} overdue, ${blocking.length === 0 ? 'none of which holds a lock' : `of which ${String(blocking.length)} ${blocking.length === 1 ? 'holds' : 'hold'} locks`}: ${listed(named, 5)}. Their processes have died, or cannot renew`,
+    message: `${count(silent, 'session')} overdue, ${blocking.length === 0 ? 'none of which holds a lock' : `of which ${blocking.length} ${blocking.length === 1 ? 'holds' : 'hold'} locks`}: ${listed(named, 5)}. Their processes have died, or cannot renew`,
   };
 }
 
@@ -141,5 +141,5 @@ function newerEntries({ locks }: NamespaceLeases): Finding | undefined {
 }
 
 function count(all: readonly unknown[], what: string): string {
-  return all.length === 1 ? `1 ${what} is` : `${String(all.length)} ${what}s are`;
+  return all.length === 1 ? `1 ${what} is` : `${all.length} ${what}s are`;
 }

@@ -96,7 +96,7 @@ async function checkByQuery(
     return {
       ...about,
       level: 'warning',
-      message: `no server responds for ${String(silent)} of ${String(PARTITIONS)} partitions of lock server ${name}: locks in these partitions are unavailable`,
+      message: `no server responds for ${silent} of ${PARTITIONS} partitions of lock server ${name}: locks in these partitions are unavailable`,
       remedy: `no action is needed if a server has just started or stopped; otherwise check the logs of these Pods: ${serverPods(name, namespace).show}`,
     };
   }
@@ -129,7 +129,7 @@ export function recoveryOf(
   const lasted = Math.max(0, at - since);
   return {
     level: 'warning',
-    message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of lock server ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
+    message: `${recovering.length} of ${PARTITIONS} partitions of lock server ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
     remedy:
       lasted > SLOW_RECOVERY_MS
         ? 'check the logs of the servers: a recovery should take only 15s, or 3 times their --ttl'
@@ -141,9 +141,7 @@ export function recoveryOf(
 export function limitWarnings(state: PartitionStats): string[] {
   const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
   const near = (used: number, limit: number, what: string): string[] =>
-    used < WARNING_FRACTION * limit
-      ? []
-      : [`${String(used)} ${what} (the limit is ${String(limit)})`];
+    used < WARNING_FRACTION * limit ? [] : [`${used} ${what} (the limit is ${limit})`];
   return [
     ...near(connections, limits.connections, 'connections to one server'),
     ...near(

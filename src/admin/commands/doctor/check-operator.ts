@@ -166,7 +166,7 @@ function lastSeen(lease: Lease, at: number): string {
   if (!holder) return 'it has no leader';
   const renewed = renewedAt(lease);
   if (renewed === undefined) return `its leader ${holder} has never renewed`;
-  return `its leader ${holder} last renewed ${String(Math.round((at - renewed) / 1_000))}s ago`;
+  return `its leader ${holder} last renewed ${Math.round((at - renewed) / 1_000)}s ago`;
 }
 
 function renewedAt(lease: Lease): number | undefined {

@@ -77,7 +77,7 @@ export function checkVersion(probe: VersionProbe): Finding {
       ...base,
       level: 'warning',
       message: `leasehold does not recognize the version ${name}`,
-      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later, or test your locks on this cluster before you rely on them`,
+      remedy: `use Kubernetes 1.${OLDEST_MINOR} or later, or test your locks on this cluster before you rely on them`,
     };
   }
   if (number < OLDEST_MINOR) {
@@ -85,15 +85,15 @@ export function checkVersion(probe: VersionProbe): Finding {
       ...base,
       level: 'warning',
       message: `${name} is older than the versions that leasehold supports`,
-      remedy: `use Kubernetes 1.${String(OLDEST_MINOR)} or later`,
+      remedy: `use Kubernetes 1.${OLDEST_MINOR} or later`,
     };
   }
   if (number < COMPARABLE_SINCE) {
     return {
       ...base,
       level: 'info',
-      message: `${name}: fencing tokens rely on increasing resourceVersions. Kubernetes guarantees that order since 1.${String(COMPARABLE_SINCE)}; earlier versions keep it if they store their data in etcd`,
-      remedy: `no action is needed if the cluster uses etcd; otherwise use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
+      message: `${name}: fencing tokens rely on increasing resourceVersions. Kubernetes guarantees that order since 1.${COMPARABLE_SINCE}; earlier versions keep it if they store their data in etcd`,
+      remedy: `no action is needed if the cluster uses etcd; otherwise use Kubernetes 1.${COMPARABLE_SINCE} or later`,
     };
   }
   return { ...base, level: 'good', message: name };
@@ -172,7 +172,7 @@ export function checkProgram(nodeVersion: string): Finding {
     data: { version: BUILD.version, commit: BUILD.commit ?? null, node: nodeVersion },
   };
   if (Number.parseInt(nodeVersion) >= MIN_NODE_VERSION) return { ...base, level: 'good' };
-  return { ...base, level: 'bad', remedy: `use Node ${String(MIN_NODE_VERSION)} or later` };
+  return { ...base, level: 'bad', remedy: `use Node ${MIN_NODE_VERSION} or later` };
 }
 
 export function checkConfiguration(

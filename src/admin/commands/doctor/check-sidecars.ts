@@ -37,7 +37,7 @@ export async function checkSidecars(
   return [...workloads.values()].flatMap(([pod, ...others]): Finding[] => {
     if (!pod) return [];
     const scope = namespace === undefined ? `namespace ${pod.namespace}: ` : '';
-    const more = others.length === 0 ? '' : ` and ${String(others.length)} more`;
+    const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return [
       {
         check: 'sidecar',
@@ -52,6 +52,6 @@ export async function checkSidecars(
 
 function remedyFor(namespace: string, minor: number): string {
   return minor < INJECTION_SINCE
-    ? `${ADD_IT}, because injection needs Kubernetes 1.${String(INJECTION_SINCE)}`
+    ? `${ADD_IT}, because injection needs Kubernetes 1.${INJECTION_SINCE}`
     : `set the chart value sidecar.injection.enabled=true, add ${namespace} to operator.namespaces if that is set, and then replace the Pod; or ${ADD_IT}`;
 }

@@ -36,7 +36,7 @@ export function judgeTokens(version: bigint): Finding {
   const highestToken = (version + 1n) * FENCE_SCALE - 1n;
   const fitsInt64 = highestToken <= MAX_INT64;
   const data = { resourceVersion: String(version), fitsInt64 };
-  const size = `fencing tokens have ${String(String(highestToken).length)} digits on this cluster`;
+  const size = `fencing tokens have ${String(highestToken).length} digits on this cluster`;
   if (fitsInt64) return { check, level: 'good', message: `${size}, and fit into 64 bits`, data };
   return {
     check,

@@ -142,7 +142,7 @@ function problemFinding(
   isAllNamespaces: boolean,
 ): Finding {
   const scope = isAllNamespaces ? `namespace ${namespace}: ` : '';
-  const more = others === 0 ? '' : ` and ${String(others)} more`;
+  const more = others === 0 ? '' : ` and ${others} more`;
   return {
     check: CHECK,
     level: problem.severity,

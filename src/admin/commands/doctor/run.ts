@@ -35,7 +35,7 @@ export async function runDoctor(flags: DoctorFlags): Promise<number> {
     const numbers = { bad: bad.length, warnings: warnings.length };
     await printLines(jsonLines({ kind: 'Diagnosis', ...numbers, findings }));
   } else if (flags.verbose) {
-    await print(`\n${String(bad.length)} bad, ${counted(warnings.length, 'warning')}\n`);
+    await print(`\n${bad.length} bad, ${counted(warnings.length, 'warning')}\n`);
   } else {
     await printLines([...bad, ...warnings].flatMap(lines));
     const good = of('good').length;

@@ -156,8 +156,7 @@ const serverColumns: readonly Column<LockServerView>[] = [
   { title: 'SERVERS', cell: ({ servers }) => String(servers.length) },
   {
     title: 'PARTS SERVED',
-    cell: ({ parts, partsWithoutServer }) =>
-      `${String(parts - partsWithoutServer.length)} of ${String(parts)}`,
+    cell: ({ parts, partsWithoutServer }) => `${parts - partsWithoutServer.length} of ${parts}`,
   },
   {
     title: 'ADDRESSES',
@@ -193,7 +192,7 @@ function outcomeCell({ last }: ScheduleView): Cell {
 function processesText({ holders }: LockView): string {
   const [first, ...others] = new Set(holders.map(({ process }) => process ?? '?'));
   if (first === undefined) return '-';
-  return others.length === 0 ? first : `${first} +${String(others.length)}`;
+  return others.length === 0 ? first : `${first} +${others.length}`;
 }
 
 function longestHold(holders: LockView['holders']): number | undefined {

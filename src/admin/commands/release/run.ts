@@ -98,7 +98,7 @@ async function requestRelease(
   else if (kept.length === 0) run.line('The lock was released.');
   else {
     run.line(
-      `After ${String(RELEASE_TIMEOUT_MS / 1_000)}s the lock is still held by ${kept.join(', ')}. For other options: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
+      `After ${RELEASE_TIMEOUT_MS / 1_000}s the lock is still held by ${kept.join(', ')}. For other options: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
     );
   }
   await run.report({ result: 'asked', asked, kept, eventWritten });
@@ -181,7 +181,7 @@ async function forceRelease(
     [
       'next',
       first
-        ? `${partyName(first)}, attempt ${first.id} (${atLeast}${String(waiting)} waiting)`
+        ? `${partyName(first)}, attempt ${first.id} (${atLeast}${waiting} waiting)`
         : emptyQueueText(record),
     ],
   ]);

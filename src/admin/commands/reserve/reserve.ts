@@ -172,8 +172,7 @@ class ReserveCall {
     const { name, owner, permits } = this.#request;
     const reserved = `${owner} has already reserved lock ${name.original}`;
     if (entry.of !== permits) {
-      const how =
-        entry.of === undefined ? 'without --permits' : `with --permits ${String(entry.of)}`;
+      const how = entry.of === undefined ? 'without --permits' : `with --permits ${entry.of}`;
       throw invalid(`${reserved} ${how}: repeat the command that way, or unreserve the lock first`);
     }
     const reservation = reservationOf(session);

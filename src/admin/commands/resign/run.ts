@@ -140,7 +140,7 @@ function show(run: RepairRun, name: string, term: ShownTerm, flags: ResignFlags)
   const rows: [string, string][] = [
     ['leader', spec?.holderIdentity ?? ''],
     ['since', spec?.acquireTime ?? 'unknown'],
-    ['renewed', `${renewed} (lease duration ${String(spec?.leaseDurationSeconds ?? 0)}s)`],
+    ['renewed', `${renewed} (lease duration ${spec?.leaseDurationSeconds ?? 0}s)`],
     ['renewed by', writer ?? 'unknown'],
     ['next leader', flags.to ?? 'any candidate'],
   ];

@@ -96,7 +96,7 @@ async function confirmAndResize(
     reason: 'Resized',
     message: isPlainLock(semaphore, permits)
       ? `the lock was ${permits === 0 ? 'paused' : 'resumed'}`
-      : `the limit was changed from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; ${programsText(semaphore)}`,
+      : `the limit was changed from ${limit} to ${counted(permits, 'permit')} by leasehold resize; ${programsText(semaphore)}`,
   });
   const { created, deleted, confirmed } = resized;
   await run.report({ result: 'resized', created, deleted, confirmed, eventWritten });
@@ -118,11 +118,11 @@ function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number):
 
 function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): void {
   const { name, record, stated, limit } = semaphore;
-  const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} --stated ${String(stated)} -n ${run.namespace}`;
+  const undoCommand = cmd`leasehold resize ${name.original} --permits ${limit} --stated ${stated} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   run.facts([
-    ['permits', `${String(limit)} now, ${String(permits)} after this change`],
-    ['stated', `${String(stated)} in the configuration of the programs that use it`],
+    ['permits', `${limit} now, ${permits} after this change`],
+    ['stated', `${stated} in the configuration of the programs that use it`],
     [
       'held',
       !record
@@ -152,7 +152,7 @@ function queueText({ record }: SemaphoreSnapshot): string {
   const atLeast = record.queue.some(podOfEntry) ? 'at least ' : '';
   const wanted =
     first.of === undefined ? '' : `, the first needs ${counted(first.weight, 'permit')}`;
-  return `${atLeast}${String(record.queue.length)} waiting${wanted}`;
+  return `${atLeast}${record.queue.length} waiting${wanted}`;
 }
 
 function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
@@ -167,7 +167,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   } else if (permits < limit) {
     const wait =
       held > permits
-        ? `: ${String(held)} are held, so no waiter is admitted until enough are released`
+        ? `: ${held} are held, so no waiter is admitted until enough are released`
         : '';
     texts.push(`Current holders keep their permits${wait}.`);
   } else if (record && record.queue.length > 0) {
@@ -250,7 +250,7 @@ function programsText({ record, stated }: SemaphoreSnapshot): string {
 
 function conflictText(name: string, resized: PermitsOverride | undefined): string {
   const now = resized
-    ? `it was changed to ${counted(resized.limit, 'permit')} for programs configured with ${String(resized.stated)}`
+    ? `it was changed to ${counted(resized.limit, 'permit')} for programs configured with ${resized.stated}`
     : 'an earlier resize was undone';
   return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
 }
@@ -265,5 +265,5 @@ function heldOf({ record }: SemaphoreSnapshot): number {
 function numberOf(option: string, text: string, min: 0 | 1): number {
   const value = /^[0-9]+$/.test(text) ? Number(text) : Number.NaN;
   if (min === 0 ? isLimit(value) : isPermits(value)) return value;
-  throw invalid(`${option} must be a number from ${String(min)} to 1000000, not ${text}`);
+  throw invalid(`${option} must be a number from ${min} to 1000000, not ${text}`);
 }

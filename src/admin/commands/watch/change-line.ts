@@ -184,6 +184,6 @@ function lasting(span: string | undefined): string {
 
 function spanText(seconds: number | null): string | undefined {
   if (seconds === null) return undefined;
-  if (seconds < 1) return `${String(Math.round(seconds * 1_000))}ms`;
+  if (seconds < 1) return `${Math.round(seconds * 1_000)}ms`;
   return seconds < 10 ? `${seconds.toFixed(1)}s` : durationText(seconds);
 }

@@ -141,7 +141,7 @@ async function run(command: readonly string[], flags: DevFlags): Promise<void> {
     lockServers: true,
     ...(verbose
       ? {
-          onServed: ({ method, url, status }) => printMessage(`${method} ${url} ${String(status)}`),
+          onServed: ({ method, url, status }) => printMessage(`${method} ${url} ${status}`),
         }
       : {}),
   }).catch((error: unknown) => {
@@ -200,13 +200,13 @@ function portFailure(port: number, error: unknown): unknown {
   if (code === 'EADDRINUSE') {
     return new Failure(
       EXIT.system,
-      `port ${String(port)} is taken by another program; choose another one, or omit --port for any free port`,
+      `port ${port} is taken by another program; choose another one, or omit --port for any free port`,
     );
   }
   if (code === 'EACCES') {
     return new Failure(
       EXIT.system,
-      `you are not permitted to listen on port ${String(port)}; choose one above 1023`,
+      `you are not permitted to listen on port ${port}; choose one above 1023`,
     );
   }
   return error;

@@ -223,11 +223,11 @@ async function startServer(
   const server = new LeaderServer(times);
   const gate = new PodGate(process.env, scope);
   const port = await gate.reportingConflict(address, server.listen(address, gate));
-  printMessage(`serving the leader status at port ${String(port)}`);
+  printMessage(`serving the leader status at port ${port}`);
   const margin = clockMargin(times);
   if (margin > 0 && margin < times.leaseDuration * MIN_CLOCK_MARGIN) {
     printMessage(
-      `warning: these durations leave only ${String(margin)} ms for clock drift, so two Pods may both be reported as the leader: set a longer --renew-deadline`,
+      `warning: these durations leave only ${margin} ms for clock drift, so two Pods may both be reported as the leader: set a longer --renew-deadline`,
     );
   }
   return server;

@@ -296,7 +296,7 @@ async function runHolding(
   const delayMs = crashDelayMs + (interruption === 'killed' ? lockDelayMs : 0);
   if (interruption && held.valid && delayMs > 0) {
     printMessage(
-      `the command was ${interruption}: waiting ${String(delayMs / 1_000)} s for its requests in flight`,
+      `the command was ${interruption}: waiting ${delayMs / 1_000} s for its requests in flight`,
     );
     await delay(delayMs);
   }

@@ -45,10 +45,7 @@ async function probe(port: number): Promise<void> {
     { host: '127.0.0.1', port, path },
     TIMEOUT_MS,
   ).catch((error: unknown) => {
-    throw new Failure(
-      EXIT.unhealthy,
-      `no sidecar responds at port ${String(port)}: ${textOf(error)}`,
-    );
+    throw new Failure(EXIT.unhealthy, `no sidecar responds at port ${port}: ${textOf(error)}`);
   });
   const owner = headers[POD_UID_HEADER];
   if (statusCode === 200 && owner === uid) return;
@@ -58,6 +55,6 @@ async function probe(port: number): Promise<void> {
       : `the sidecar of Pod ${String(owner)}`;
   throw new Failure(
     EXIT.unhealthy,
-    `port ${String(port)} belongs to ${listener}, not to the sidecar of this Pod (${uid}): with hostNetwork, give each Pod of a node its own port`,
+    `port ${port} belongs to ${listener}, not to the sidecar of this Pod (${uid}): with hostNetwork, give each Pod of a node its own port`,
   );
 }

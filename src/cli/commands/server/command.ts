@@ -146,19 +146,17 @@ async function runServer(
       // The advertised port is the metrics port, which is probably a mistake. Warn instead of failing, because a load
       // balancer may forward that port to the correct port.
       printMessage(
-        `--advertise names port ${String(probes.port)}, which is the metrics port here: make sure that the advertised address forwards to --port`,
+        `--advertise names port ${probes.port}, which is the metrics port here: make sure that the advertised address forwards to --port`,
       );
     }
     const network = tlsNetwork({ port, advertise, maxSockets: memory.maxSockets });
     const capacity =
       memory.maxConnections < MAX_CONNECTIONS
-        ? `; its memory limit allows ${String(memory.maxConnections)} connections`
+        ? `; its memory limit allows ${memory.maxConnections} connections`
         : '';
     const onReady = (host: LockServerHost, { address }: Endpoint): void => {
       metrics.host = host;
-      printMessage(
-        `serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`,
-      );
+      printMessage(`serves ${name} at ${address}${capacity}; metrics at port ${probes.port}`);
     };
     const serveUntil = (signal: AbortSignal): Promise<void> =>
       serve(leasehold, name, { signal, network, memory, onReady });

@@ -35,7 +35,7 @@ export class Orphans {
       for (const { renewedAt, maxSilentMs, ...orphan } of listed.leases) {
         const silentMs = (listed.serverTime ?? clock.wall()) - renewedAt;
         if (silentMs <= maxSilentMs) continue;
-        const key = `${orphan.namespace}/${orphan.lease} ${orphan.holder} ${String(renewedAt)}`;
+        const key = `${orphan.namespace}/${orphan.lease} ${orphan.holder} ${renewedAt}`;
         known.add(key);
         if (!this.#known.has(key)) report({ type: 'orphan', ...orphan, silentMs });
       }

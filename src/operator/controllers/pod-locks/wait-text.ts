@@ -40,7 +40,7 @@ export function holdersText(
   }
   const names = [...new Set(holders.map((entry) => ownerText(holderOf(entry), lease)))];
   const others = names.length - MAX_NAMED_HOLDERS;
-  return `held by ${names.slice(0, MAX_NAMED_HOLDERS).join(', ')}${others > 0 ? ` and ${String(others)} more` : ''}`;
+  return `held by ${names.slice(0, MAX_NAMED_HOLDERS).join(', ')}${others > 0 ? ` and ${others} more` : ''}`;
 }
 
 /** The clause that follows {@link holdersText} if the Pod could share the lock with those holders. Otherwise empty. */

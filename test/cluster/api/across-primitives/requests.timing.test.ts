@@ -280,8 +280,8 @@ describe('a process with a thousand locks', () => {
     // Lease behind.
     const ttl = 15;
     const connectionsBefore = connections(cluster);
-    const many = await client(cluster, namespace, { identity: 'many', ttl: `${String(ttl)}s` });
-    const names = Array.from({ length: 1_000 }, (_, index) => `many-${String(index)}`);
+    const many = await client(cluster, namespace, { identity: 'many', ttl: `${ttl}s` });
+    const names = Array.from({ length: 1_000 }, (_, index) => `many-${index}`);
     const holds = await inBatches(names, (name) => many.leasehold.lock(name).acquire());
     expect(holds.every((held) => held.valid)).toBe(true);
     const session = (await leaseNames(cluster, namespace)).find((name) =>

@@ -17,7 +17,5 @@ test('the CREATE of a deleted Lease responds with the resourceVersion that it ha
       await fixture().deleteLease(name);
     }
   };
-  await Promise.all(
-    Array.from({ length: WRITERS }, (_, index) => recreate(`lease-${String(index)}`)),
-  );
+  await Promise.all(Array.from({ length: WRITERS }, (_, index) => recreate(`lease-${index}`)));
 });

@@ -22,7 +22,7 @@ async function connected(options: ConnectOptions = {}) {
 async function untilCreate(status: 201 | 403 | 422): Promise<void> {
   const { cluster, namespace } = fixture();
   const lease = { metadata: { generateName: 'probe-' } };
-  await eventually(`status ${String(status)}`, async () => {
+  await eventually(`status ${status}`, async () => {
     const response = await cluster.request('POST', `${leasePath(namespace)}?dryRun=All`, lease);
     return response.status === status;
   });

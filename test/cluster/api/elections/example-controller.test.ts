@@ -18,7 +18,7 @@ test('a former leader of the example controller stays idle when its informer rec
   const proxy = await FaultProxy.start([Number(new URL(cluster.url).port)]);
   onTestFinished(() => proxy.close());
   const proxied = join(cluster.directory, 'proxied.json');
-  const url = `https://127.0.0.1:${String(proxy.port)}`;
+  const url = `https://127.0.0.1:${proxy.port}`;
   await writeFile(proxied, renderKubeconfig(url, cluster.ca, { token: cluster.adminToken }));
 
   const first = startReplica(proxied);

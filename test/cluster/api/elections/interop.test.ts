@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 
 describe('an election shared with client-go', () => {
-  it(`is handed over ${String(2 * ROUNDS)} times, and never has two leaders`, async () => {
+  it(`is handed over ${2 * ROUNDS} times, and never has two leaders`, async () => {
     const name = 'shared';
     const election = own.leasehold.election(name, LONG);
     const go = await goCandidate(fixture(), name, LONG);

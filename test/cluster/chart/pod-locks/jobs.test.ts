@@ -238,7 +238,7 @@ function operatorTests(): void {
     const { status, body } = await site.cluster.request<Json>(method, `${path}?dryRun=All`, sent, {
       token,
     });
-    return status < 300 ? 'accepted' : `${String(status)} ${text(body.message)}`;
+    return status < 300 ? 'accepted' : `${status} ${text(body.message)}`;
   }
   const patch = (job: Json, status: object, metadata = {}) =>
     send('PATCH', `${pathOf(job)}/status`, { metadata, status });

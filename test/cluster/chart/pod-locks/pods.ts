@@ -76,7 +76,7 @@ export async function rejection(
   if (status < 300) return undefined;
   const [, message] =
     /ValidatingAdmissionPolicy .*? denied request: ([^]*)/.exec(body.message ?? '') ?? [];
-  if (message === undefined) throw new Error(`${String(status)} ${body.message ?? ''}`);
+  if (message === undefined) throw new Error(`${status} ${body.message ?? ''}`);
   return message;
 }
 
@@ -98,5 +98,5 @@ export async function fateOfLabelledPod(
   );
   if (status < 300) return gatesOf(body).includes(LOCK_GATE) ? 'gated' : 'runs';
   if (body.message?.includes('no scheduling gate')) return 'rejected';
-  throw new Error(`${String(status)} ${body.message ?? ''}`);
+  throw new Error(`${status} ${body.message ?? ''}`);
 }

@@ -167,10 +167,7 @@ describe('the policy and the diagnosis', () => {
   });
 
   test('find a mistake among 300 annotations, within the cost limit of CEL', async () => {
-    const keys = Array.from(
-      { length: 300 },
-      (_, index) => `example.com/annotation-${String(index)}`,
-    );
+    const keys = Array.from({ length: 300 }, (_, index) => `example.com/annotation-${index}`);
     const annotations = Object.fromEntries(keys.map((key) => [key, 'x'.repeat(500)]));
     const misplaced = newWorkload('Job', { ...MISPLACED, annotations });
     expect(agreedProblems(await dryRun(misplaced), misplaced)).toEqual(['ineffective-key']);

@@ -17,7 +17,7 @@ async function page(
 ): Promise<ApiResponse> {
   const token = before?.body.metadata.continue;
   const from = token === undefined ? '' : `&continue=${encodeURIComponent(token)}`;
-  return api.get(`leases?limit=${String(limit)}${from}`);
+  return api.get(`leases?limit=${limit}${from}`);
 }
 
 const tampered = Buffer.from('{"v":"meta.k8s.io/v1","rv":1,"start":"x"').toString('base64url');

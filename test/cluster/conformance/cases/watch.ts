@@ -302,7 +302,7 @@ export const watchCases: readonly Case[] = about('watch', [
     for (let retries = 2; ; retries -= 1) {
       const watch = await api.watch(path, { bookmarks: true });
       // A server sends a bookmark only if the resourceVersion has advanced.
-      await api.post('leases', lease(`other-${String(retries)}`), { unrecorded: true });
+      await api.post('leases', lease(`other-${retries}`), { unrecorded: true });
       try {
         await watch.until(isBookmark);
         return;

@@ -24,9 +24,7 @@ function idle({ signal }: { signal: AbortSignal }): Promise<void> {
 
 describe('leasehold.election.leading', () => {
   const after = (ms: number): Promise<string[]> => samplesAfter(ms, 'leasehold_election_leading');
-  const [STANDBY, LEADER] = [0, 1].map((value) => [
-    `{leasehold_election="controller"} ${String(value)}`,
-  ]);
+  const [STANDBY, LEADER] = [0, 1].map((value) => [`{leasehold_election="controller"} ${value}`]);
 
   it('is 0 in a standby, 1 in the leader, and stays 0 after the candidacy', async () => {
     const other = await cluster.client('other', { telemetry: { observe: () => undefined } });
@@ -66,7 +64,7 @@ describe('leasehold.election.leading', () => {
 
 describe('leasehold.shards.owned', () => {
   const after = (ms: number): Promise<string[]> => samplesAfter(ms, 'leasehold_shards_owned');
-  const owned = (count: number): string[] => [`{leasehold_shards="parts"} ${String(count)}`];
+  const owned = (count: number): string[] => [`{leasehold_shards="parts"} ${count}`];
 
   it('follows a rebalance, and stays 0 after the membership', async () => {
     const { leasehold } = await cluster.client('a');

@@ -56,7 +56,7 @@ export async function registerSdk(): Promise<Sdk> {
   });
   const server = createServer((...call) => exporter.getMetricsRequestHandler(...call));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}/metrics`;
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
   const sdk: Sdk = { spans: [], open: new Set(), scrape: async () => (await fetch(url)).text() };
   const processor = {
     onStart(span: EndedSpan): void {

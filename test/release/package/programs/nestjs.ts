@@ -37,7 +37,7 @@ class Reports {
     this.#database = database;
   }
 
-  @WhileLeading(`mail-${String(process.pid)}`)
+  @WhileLeading(`mail-${process.pid}`)
   async send({ signal }: Leadership): Promise<void> {
     console.log(`at the start, the database is ${this.#database.state}`);
     await untilAborted(signal);

@@ -37,7 +37,7 @@ export async function transfer(redlock: Redlock): Promise<string> {
   lock = await lock.extend(5_000);
   lock = await redlock.extend(lock, 5_000, patient);
   const left: number = lock.expiration - Date.now();
-  if (left < 1_000 || !(lock instanceof Lock)) throw new Error(`${String(left)} ms are left`);
+  if (left < 1_000 || !(lock instanceof Lock)) throw new Error(`${left} ms are left`);
   const names: string[] = [...lock.resources, lock.value];
   const refusal = await refusalOf(redlock.acquire(['to'], 1_000, { retryCount: 0 }));
   const released: ExecutionResult = await lock.release();
@@ -53,7 +53,7 @@ export async function transfer(redlock: Redlock): Promise<string> {
   await redlock.using(['from'], 5_000, patient, async (_, context: RedlockUsingContext) => {
     await context.lock.redlock.using(['to'], 5_000, { retryCount: -1 }, work);
   });
-  return `${String(count)} of ${String(retries)}: ${errors.join()}`;
+  return `${count} of ${retries}: ${errors.join()}`;
 }
 
 async function refusalOf(refused: Promise<unknown>): Promise<ExecutionError> {

@@ -32,7 +32,7 @@ export class Cluster extends World implements PodCluster {
   }
 
   async pod(role: string, settings: Settings): Promise<Pod> {
-    const name = `${role}-${String(this.processes.length)}`;
+    const name = `${role}-${this.processes.length}`;
     const process = this.process(name, {
       connect: (host) => new ClusterRequests(this, host, name, this.#handler),
     });

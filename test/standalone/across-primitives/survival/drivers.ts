@@ -119,7 +119,7 @@ export function jobOf({ client, settings }: Pod, defaults: Partial<JobOptions> =
 
 export function job(defaults: Partial<JobOptions>): Driver {
   const runOf = (pod: Pod) => (run: ScheduledRun) => {
-    pod.cluster.atMostOnce(`try ${String(run.tryNumber)} of ${run.tick.toISOString()}`);
+    pod.cluster.atMostOnce(`try ${run.tryNumber} of ${run.tick.toISOString()}`);
     return pod.workUnder(NAME, run);
   };
   return {
@@ -167,7 +167,7 @@ function ownShards(needsAll: boolean): Program {
     let owned = 0;
     return pod.client.shards(NAME, { count }).run(
       (shard) =>
-        pod.workUnder(`shard ${String(shard.shard)}`, shard, {
+        pod.workUnder(`shard ${shard.shard}`, shard, {
           async work() {
             owned += 1;
             const stopped = untilAborted(shard.signal);
@@ -190,7 +190,7 @@ export const counter: Driver = {
   isNonBlocking: true,
   async replica(pod) {
     const value = await pod.client.counter(NAME).add(1, pod.timeout);
-    pod.cluster.atMostOnce(`the value ${String(value)}`);
+    pod.cluster.atMostOnce(`the value ${value}`);
     await pod.work();
   },
 };
@@ -253,7 +253,7 @@ export const servedSemaphore: Driver = {
   replica: (pod) => takePermits(pod, 3, pod.client.server(NAME)),
 };
 
-const NAMES = Array.from({ length: 200 }, (_, index) => `lock-${String(index)}`);
+const NAMES = Array.from({ length: 200 }, (_, index) => `lock-${index}`);
 const ONE_PER_PARTITION = Array.from({ length: PARTITIONS }, (_, partition) =>
   must(NAMES.find((name) => partitionOf(name) === partition)),
 );

@@ -23,7 +23,7 @@ export async function* generatedCallers(build: Build, count: number): AsyncItera
     });
     for (const [index, sample] of samples.entries()) {
       yield inTestCluster(
-        `${api}: generated callers ${String(index)}${featuresOf(sample)}`,
+        `${api}: generated callers ${index}${featuresOf(sample)}`,
         async ({ cluster, trace }) => {
           if (traits.hasServer) cluster.server(SERVICE);
           const traced: Connect = async (client) =>

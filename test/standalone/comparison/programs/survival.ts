@@ -48,7 +48,7 @@ class TracedCluster implements PodCluster {
 
   pod(role: string, settings: Settings): Promise<Pod> {
     const { build, cluster, trace } = this.#stage;
-    const process = cluster.process(`${role}-${String(this.#pods++)}`, { ttl: settings.ttl });
+    const process = cluster.process(`${role}-${this.#pods++}`, { ttl: settings.ttl });
     const client = trace.wrap(role, process.leasehold);
     const pod = new Pod(this, settings, {
       role,
@@ -82,7 +82,7 @@ class TracedCluster implements PodCluster {
 export function* survival(isFull: boolean): Iterable<Program> {
   for (const ttl of isFull ? [DEFAULT_TTL, LONG_TTL] : [DEFAULT_TTL])
     for (const isShortLived of [false, true]) {
-      const suffix = `TTL ${String(ttl / 1_000)} s, ${isShortLived ? 'short' : 'long'}-lived`;
+      const suffix = `TTL ${ttl / 1_000} s, ${isShortLived ? 'short' : 'long'}-lived`;
       for (const [name, driver] of faultTable(ttl))
         for (const [fault, inject] of Object.entries(FAULTS)) {
           if (!isFull && isShortLived && fault !== 'a crash') continue;

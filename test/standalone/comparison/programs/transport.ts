@@ -66,13 +66,11 @@ export function* transport(isFull: boolean): Iterable<Program> {
   for (const size of isFull ? [50, 100, 150, 180, 250, 350, 1_000] : [50, 180])
     for (const [kind, call] of Object.entries(BATCH_CALLS)) {
       yield overHttp(
-        `transport: a batch of ${String(size)} calls with ${kind}`,
+        `transport: a batch of ${size} calls with ${kind}`,
         async ({ server, time, connect }) => {
           const client = await connect('self');
           server.degrade(LATENCY_MS, FAULTS.healthy);
-          const calls = Array.from({ length: size }, (_, index) =>
-            call(client, `order-${String(index)}`),
-          );
+          const calls = Array.from({ length: size }, (_, index) => call(client, `order-${index}`));
           await time.settled(Promise.allSettled(calls));
           await time.settled(client.close());
         },
@@ -81,10 +79,10 @@ export function* transport(isFull: boolean): Iterable<Program> {
   for (const fault of ['silent-watches', 'failover', 'healthy'] as const)
     for (const count of isFull ? [1, 4, 10, 40, 100] : [1, 20]) {
       yield overHttp(
-        `transport: ${String(count)} awaited locks, ${fault}`,
+        `transport: ${count} awaited locks, ${fault}`,
         async ({ server, time, connect }) => {
           const [holder, waiter] = [await connect('holder'), await connect('waiter')];
-          const names = Array.from({ length: count }, (_, index) => `tenant-${String(index)}`);
+          const names = Array.from({ length: count }, (_, index) => `tenant-${index}`);
           const holds = await time.settled(
             Promise.all(names.map((name) => holder.lock(name).acquire())),
           );

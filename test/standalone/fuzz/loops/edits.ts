@@ -81,6 +81,6 @@ function editedValue(written: unknown, before: unknown, { part, value }: Edit): 
   if (typeof written !== 'string') return written;
   return written.replace(PARTS, (whole, name: string, separator: string) => {
     if (name !== part) return whole;
-    return value === REMOVED ? `other${whole}` : `${name}${separator}${String(value)}`;
+    return value === REMOVED ? `other${whole}` : `${name}${separator}${value}`;
   });
 }

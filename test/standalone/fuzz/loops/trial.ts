@@ -112,7 +112,7 @@ export class Trial extends PodLockWorld {
     const count = (method: string, object: string): Promise<void> => {
       // All sessions of a process count as one Lease.
       const subject = object.replace(/.*[/=]/, '').replace(/(?<=^.)-[0-9a-f]{8}$/, '-session');
-      const key = `${String(Math.floor(this.time.now / 1_000))} ${subject}`;
+      const key = `${Math.floor(this.time.now / 1_000)} ${subject}`;
       const methods = [...(recent.get(key) ?? []), method];
       recent.set(key, methods);
       if (methods.length > MAX_REQUESTS_PER_SECOND) {

@@ -86,7 +86,7 @@ export class ModelCluster extends PodRemedyWorld {
   createPod(workload: Workload): boolean {
     if ([...this.pods.values()].filter(isUnfinished).length >= this.podQuota) return false;
     const metadata = {
-      name: `${workload.name}-${String(this.podsOf(workload).length)}`,
+      name: `${workload.name}-${this.podsOf(workload).length}`,
       ...podTemplateMetadata(workload),
       ...(workload.kind !== 'pod' && {
         ownerReferences: [controllerReference('Job', workload.name)],

@@ -65,7 +65,7 @@ export function randomHistory(profile: Profile, random: SeededRandom): History {
   const hasObstacles = profile !== 'ordinary';
   const permits = random.pick([undefined, undefined, 2]);
   const workloads = Array.from({ length: random.between(2, 7) }, (_, index): Workload => {
-    const workload = randomWorkload(`w${String(index)}`, permits, random);
+    const workload = randomWorkload(`w${index}`, permits, random);
     if (!hasObstacles) return workload;
     const otherGateMs = random.chance(0.1) ? random.between(1_000, 60_000) : undefined;
     return { ...workload, hasFinalizer: random.chance(0.4), otherGateMs };
@@ -112,10 +112,10 @@ function burst(random: SeededRandom): History {
     [8, 4_000],
   ] as const);
   const workloads = Array.from({ length }, (_, index): Workload => ({
-    name: `w${String(index)}`,
+    name: `w${index}`,
     at: random.between(0, 1_000),
     kind: 'job',
-    lock: `lock-${String(index)}`,
+    lock: `lock-${index}`,
     hasJobScope: random.chance(0.5),
     maxWaitSeconds: 0,
     parallelism: 1,
@@ -136,7 +136,7 @@ export function podTemplateMetadata(workload: Workload): object {
       ...(isReader && { 'leasehold.dev/mode': 'read' }),
       ...(hasJobScope && { 'leasehold.dev/scope': 'job' }),
       ...(maxWaitSeconds !== undefined && {
-        'leasehold.dev/max-wait': `${String(maxWaitSeconds)}s`,
+        'leasehold.dev/max-wait': `${maxWaitSeconds}s`,
         'leasehold.dev/on-timeout': kind === 'scheduled' ? 'skip' : 'fail',
       }),
     },

@@ -70,7 +70,7 @@ export class Operators {
   }
 
   #begin(kind: Fault['kind'], ms: number): void {
-    this.#cluster.log(`fault: ${kind} for ${String(ms)} ms`);
+    this.#cluster.log(`fault: ${kind} for ${ms} ms`);
     this.#faultEnds.set(kind, Math.max(this.#faultEnds.get(kind) ?? 0, this.#cluster.now + ms));
   }
 

@@ -76,9 +76,7 @@ class Simulation {
 
   #scheduleHistory(): void {
     const { time, history } = this.#cluster;
-    this.#cluster.log(
-      `writes take ${String(history.writeMs)} ms; the quota is ${String(history.podQuota)} Pods`,
-    );
+    this.#cluster.log(`writes take ${history.writeMs} ms; the quota is ${history.podQuota} Pods`);
     for (const workload of history.workloads)
       time.schedule(workload.at, () => this.#create(workload));
     for (const fault of history.faults)

@@ -174,7 +174,7 @@ const sidecar: EntryPoint = {
       const failure = outcome === 'done' ? '' : '?outcome=failed';
       await pod.send(`DELETE ${path}/${id}${failure}`, undefined, { outcome });
     };
-    const call = (): void => void calls.push(request(`call${String(calls.length)}`));
+    const call = (): void => void calls.push(request(`call${calls.length}`));
     const endCalls = repeat(pod.process, nextPoll, call);
     return {
       call,

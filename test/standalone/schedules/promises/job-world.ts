@@ -48,7 +48,7 @@ export class JobWorld {
         this.ticks.push(shortened(run.tick.toISOString()));
         await work?.(run, process);
       },
-      nextName: () => `p${String(this.#processes.length)}`,
+      nextName: () => `p${this.#processes.length}`,
       onProcess: (process) => void this.#processes.push(process),
     });
     await this.cluster.advance('1s');

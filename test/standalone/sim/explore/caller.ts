@@ -22,7 +22,7 @@ export class Caller {
     const { host } = this.process;
     await sleep(this.process, ms);
     await new Promise<void>((resolve) => {
-      const subject = `after ${String(ms)} ms`;
+      const subject = `after ${ms} ms`;
       this.#world.dispatch({ kind: 'wake-up', host, subject, deliver: () => host.run(resolve) });
     });
   }

@@ -72,7 +72,7 @@ async function explore(
     console.log(`failed programs: ${[...exitCodes.keys()].join(', ')}`);
     return Math.min(...exitCodes.values());
   }
-  console.log(`no violation with --deviations ${String(maxDeviations)}`);
+  console.log(`no violation with --deviations ${maxDeviations}`);
   return 0;
 }
 

@@ -10,7 +10,7 @@ export type Schedule = readonly Deviation[];
 const EMPTY = 'none';
 
 export function formatSchedule(schedule: Schedule): string {
-  return schedule.map(({ step, action }) => `${String(step)}:${action}`).join() || EMPTY;
+  return schedule.map(({ step, action }) => `${step}:${action}`).join() || EMPTY;
 }
 
 /** Returns undefined if the text is not a result of {@link formatSchedule}. */

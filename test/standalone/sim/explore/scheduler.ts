@@ -117,7 +117,7 @@ export class Scheduler {
     }
     for (const earlier of this.#delayed.keys()) {
       actions.set(
-        `arrive-${String(earlier)}`,
+        `arrive-${earlier}`,
         before(() => this.#arrive(earlier)),
       );
     }

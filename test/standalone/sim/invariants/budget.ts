@@ -41,10 +41,7 @@ export function checkBudget(process: string, usage: Usage, demand: number): void
     const { base, each } = BUDGET[resource];
     const max = base + each * demand;
     if (usage[resource] <= max) continue;
-    const allowed = `a demand of ${String(demand)} allows ${String(max)}`;
-    throw new Violation(
-      'budget',
-      `${process} has ${String(usage[resource])} ${resource}, and ${allowed}`,
-    );
+    const allowed = `a demand of ${demand} allows ${max}`;
+    throw new Violation('budget', `${process} has ${usage[resource]} ${resource}, and ${allowed}`);
   }
 }

@@ -102,8 +102,8 @@ export class GrantChecker {
     this.#orders.set(claim, count);
     const highest = joins ? last.floor : (last?.fence ?? -1n);
     if (last && fence <= highest && this.#restores === 0 && !claim.isBroughtBack) {
-      const before = `${String(highest)} of ${last.who}`;
-      throw new Violation('fence', `${name}: ${String(fence)} of ${who} after ${before}`);
+      const before = `${highest} of ${last.who}`;
+      throw new Violation('fence', `${name}: ${fence} of ${who} after ${before}`);
     }
     // A delayed request may add a removed holder again, with its old, low fence. Later grants must still exceed the
     // highest fence so far, so keep that fence.
@@ -199,7 +199,7 @@ export class GrantChecker {
       const unaware = Math.round(now - Math.max(from, since));
       if (unaware <= maxMs) continue;
       const lost = `${claim.name}: ${claim.who} works on`;
-      throw new Violation('steal-unnoticed', `${lost} for ${String(unaware)} ms`);
+      throw new Violation('steal-unnoticed', `${lost} for ${unaware} ms`);
     }
   }
 
@@ -253,6 +253,6 @@ function checkPermits(name: string, claims: readonly Grant[]): void {
   const sum = relied.reduce((total, { beside }) => total + (beside?.weight ?? 0), 0);
   const limit = Math.min(...relied.map(({ beside }) => beside?.limit ?? 0));
   if (sum > limit) {
-    throw new Violation('overlap', `${name}: ${String(sum)} of ${String(limit)} permits`);
+    throw new Violation('overlap', `${name}: ${sum} of ${limit} permits`);
   }
 }

@@ -46,15 +46,15 @@ export class CounterChecker {
   judge(value: number): void {
     let reached = 0;
     for (const { from, to, who } of [...this.#ranges].sort((a, b) => a.from - b.from)) {
-      if (from < reached) throw this.#violation(`${String(to)} of ${who} overlaps`);
+      if (from < reached) throw this.#violation(`${to} of ${who} overlaps`);
       reached = to;
     }
     if (value < reached)
-      throw this.#violation(`${String(value)}, but an acknowledged value was ${String(reached)}`);
+      throw this.#violation(`${value}, but an acknowledged value was ${reached}`);
     for (const [who, { written, acknowledged, possible }] of this.#accounts) {
       if (written >= acknowledged && written <= acknowledged + possible) continue;
-      const summary = `${String(acknowledged)} acknowledged, ${String(possible)} unknown`;
-      throw this.#violation(`${who} wrote ${String(written)}, ${summary}`);
+      const summary = `${acknowledged} acknowledged, ${possible} unknown`;
+      throw this.#violation(`${who} wrote ${written}, ${summary}`);
     }
   }
 

@@ -28,7 +28,7 @@ export class FencedResource {
     if (isAccepted === isStale) {
       const verb = isAccepted ? 'accepted' : 'refused';
       const grants = `grant ${String(order)}, the last write was of ${String(this.#order)}`;
-      throw new Violation('stale-write', `${this.#name} ${verb} ${String(fence)}: ${grants}`);
+      throw new Violation('stale-write', `${this.#name} ${verb} ${fence}: ${grants}`);
     }
     if (isStale) {
       this.refused += 1;

@@ -36,9 +36,6 @@ export class HotLoopDetector {
     }
     series.count += 1;
     if (series.count <= MAX_REQUESTS) return;
-    throw new Violation(
-      'requests',
-      `${what}: ${String(MAX_REQUESTS)} in ${String(now - series.since)} ms`,
-    );
+    throw new Violation('requests', `${what}: ${MAX_REQUESTS} in ${now - series.since} ms`);
   }
 }

@@ -93,7 +93,7 @@ export class PodHoldChecker {
     for (const { name, fence } of held) {
       const claim = {
         name,
-        who: `Pod ${pod.name} (${String(token)})`,
+        who: `Pod ${pod.name} (${token})`,
         // After an edit of its label, a Pod may hold two locks. Its token then belongs to only one of them.
         fence: held.length === 1 ? token : fence,
         isRelied: () => !pod.isHoldOver,

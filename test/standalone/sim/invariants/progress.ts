@@ -191,7 +191,7 @@ function checkNotStarved(
     if (count <= entriesAhead) continue;
     throw new Violation(
       'starved',
-      `${name}: ${other} got it ${String(count)} times while ${waiter} waited`,
+      `${name}: ${other} got it ${count} times while ${waiter} waited`,
     );
   }
 }

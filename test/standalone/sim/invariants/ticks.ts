@@ -47,7 +47,7 @@ export class TickChecker {
       this.#violate('tick-twice', tick, `by ${who} after ${before.by}`);
     }
     if (number > 1 + this.#retries) {
-      this.#violate('tick-twice', tick, `by ${who} as try ${String(number)}`);
+      this.#violate('tick-twice', tick, `by ${who} as try ${number}`);
     }
     if (tick < this.#last) this.#violate('tick-twice', tick, `by ${who} after a later one`);
     if (!before && tick % this.#every !== 0) {

@@ -22,7 +22,7 @@ export async function serveRequests(
 ): Promise<void> {
   const { world, process, dice } = actor;
   for (let call = 0; isRunning(); call += 1) {
-    const lock = `order-${process.name}-${String(call % traffic.names)}`;
+    const lock = `order-${process.name}-${call % traffic.names}`;
     serveRequest(actor, lock, dice.chance(traffic.tries))
       .catch(tolerate)
       .catch((error: unknown) => world.fail(error));
@@ -37,9 +37,7 @@ async function serveRequest(
   isTry: boolean,
 ): Promise<void> {
   const cancel = world.time.schedule(MAX_TRY_MS, () => {
-    world.fail(
-      new Violation('stuck', `${lock}: a call has not ended after ${String(MAX_TRY_MS)} ms`),
-    );
+    world.fail(new Violation('stuck', `${lock}: a call has not ended after ${MAX_TRY_MS} ms`));
   });
   const taking = isTry ? process.tryAcquire(lock) : process.acquire(lock, { timeout: TIMEOUT_MS });
   const held = await taking.finally(cancel);

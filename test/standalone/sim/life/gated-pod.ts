@@ -166,7 +166,7 @@ export class GatedPod implements CheckedPod {
 
   #terminated(exitCode: number): object {
     const reason = exitCode === 0 ? 'Completed' : 'Error';
-    const containerID = `containerd://${this.uid}-${String(this.#run)}`;
+    const containerID = `containerd://${this.uid}-${this.#run}`;
     return { terminated: { containerID, exitCode, reason } };
   }
 
@@ -209,7 +209,7 @@ function manifestOf(spec: PodSpec) {
     ...(beside?.mode === 'shared' && { 'leasehold.dev/mode': 'read' }),
     ...(beside?.mode === 'permit' && { 'leasehold.dev/permits': String(beside.limit) }),
     ...(spec.untilReady && { 'leasehold.dev/until': 'ready' }),
-    ...(atMostSeconds !== undefined && { 'leasehold.dev/at-most': `${String(atMostSeconds)}s` }),
+    ...(atMostSeconds !== undefined && { 'leasehold.dev/at-most': `${atMostSeconds}s` }),
     ...(spec.namespace !== LOCK_NAMESPACE && { 'leasehold.dev/lock-namespace': LOCK_NAMESPACE }),
   };
   const gates = spec.otherGateMs === undefined ? [LOCK] : [OTHER_GATE, LOCK];

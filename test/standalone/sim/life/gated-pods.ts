@@ -119,7 +119,7 @@ export class GatedPods {
     const maxRunMs = untilReady || atMostSeconds !== undefined ? 12_000 : 2_000;
     return {
       namespace: isElsewhere ? OTHER_NAMESPACE : LOCK_NAMESPACE,
-      name: `pod-${String(this.#pods.size + 1)}`,
+      name: `pod-${this.#pods.size + 1}`,
       serviceAccount: isElsewhere && dice.chance(0.25) ? FORBIDDEN_ACCOUNT : 'default',
       lock,
       beside: lock === SEMAPHORE.name ? permit : reader,
@@ -142,7 +142,7 @@ export class GatedPods {
   #grantElsewhere({ uid, spec: { namespace, name } }: GatedPod): void {
     const handler = this.#handler;
     const pairs = `pod=${uid} name=${namespace}/${name} grace=1`;
-    const entry = `v=1 session=none uid=none ttl=${String(NEVER_EXPIRES)} mode=exclusive ${pairs}`;
+    const entry = `v=1 session=none uid=none ttl=${NEVER_EXPIRES} mode=exclusive ${pairs}`;
     const labels = { 'leasehold.dev/role': 'lock' };
     const metadata = { name: uid, labels, annotations: { [`${HOLDER_PREFIX}1-1`]: entry } };
     const path = `/apis/coordination.k8s.io/v1/namespaces/${UNRELATED_NAMESPACE}/leases`;

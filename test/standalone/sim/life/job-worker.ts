@@ -21,7 +21,7 @@ export function doJob(actor: Actor, { name, options, ticks, isCalm }: JobSpec): 
   const { world, process } = actor;
   const work = async (run: ScheduledRun): Promise<void> => {
     world.operations += 1;
-    const who = `${process.name} (${String(run.fence)})`;
+    const who = `${process.name} (${run.fence})`;
     const claim: Grant = {
       name: `job ${name}`,
       who,

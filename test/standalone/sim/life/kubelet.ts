@@ -53,7 +53,7 @@ export class Kubelet {
   /** Reports that the container has started. If `before` is set, reports a restart. */
   async began(pod: Pod, before: TerminatedState | undefined): Promise<Run> {
     this.#runs += 1;
-    const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
+    const run = { id: `containerd://${this.#runs}`, startedAt: this.#clockOf(pod) };
     await this.#reportStatus(pod, {
       containerID: run.id,
       state: { running: { startedAt: run.startedAt } },

@@ -91,7 +91,7 @@ export class OnCall {
 
   #newAdministrator(): Administrator {
     const { registry, processes } = this.#world;
-    const name = `op${String(processes.length)}`;
+    const name = `op${processes.length}`;
     const { casContext: context } = this.#world.process(name);
     return { context, declareTarget: (target) => registry.markAdministrator(name, target) };
   }

@@ -41,7 +41,7 @@ export class Operators {
 
   start(): VirtualProcess {
     const world = this.#world;
-    const name = `operator-${String(this.#replicas.size + 1)}`;
+    const name = `operator-${this.#replicas.size + 1}`;
     const process = world.process(name, {
       skew: this.#dice.between(-300_000, 300_000),
       connect: (host) => new OperatorRequests(world, host, name, this.#handler),

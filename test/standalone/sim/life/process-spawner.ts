@@ -47,7 +47,7 @@ export class ProcessSpawner {
     this.#count += 1;
     const announcer =
       supervised !== undefined && dice.chance(supervised) ? new AnnouncementLog() : undefined;
-    const process = this.#world.process(`p${String(this.#count)}`, {
+    const process = this.#world.process(`p${this.#count}`, {
       ttl: dice.pick(ttls) ?? 5,
       restAfter: idleTimeoutMs,
       isReservation,
@@ -74,7 +74,7 @@ export class ProcessSpawner {
   #clocks(): { rate: number; skew: number } {
     const dice = this.#dice;
     const drift = dice.pick([0, 0.001, 0.01, 0.1]) ?? 0;
-    if (drift > 0) this.#world.count(`clock off by ${String(drift * 100)} %`);
+    if (drift > 0) this.#world.count(`clock off by ${drift * 100} %`);
     return {
       rate: dice.chance(0.5) ? 1 + drift : 1 - drift,
       skew: dice.between(-300_000, 300_000),

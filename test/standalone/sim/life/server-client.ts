@@ -146,7 +146,7 @@ function tracked(
   world.progress.granted(name, { at: time.now, process: process.name, attempt });
   const claim: Grant = {
     name,
-    who: `${process.name} (${attempt}, ${String(held.fence)})`,
+    who: `${process.name} (${attempt}, ${held.fence})`,
     fence: held.fence,
     // Compute the validity here instead of reading `held.valid`. That getter has side effects, which would change the
     // behaviour of the simulated process.

@@ -31,9 +31,9 @@ export class ShardOwners {
   /** Called when the work starts, or restarts after a failure. */
   begins(process: VirtualProcess, { shard, fence, signal }: OwnedShard): Ownership {
     const { invariants, registry } = this.#world;
-    const name = `orders.shard-${String(shard)}`;
+    const name = `orders.shard-${shard}`;
     const attempt = attemptOf(process, name, fence);
-    const key = `${attempt} ${String(fence)}`;
+    const key = `${attempt} ${fence}`;
     signal.addEventListener('abort', () => {
       // A loss ends the ownership immediately. Otherwise it ends when the work callback returns.
       const current = this.#byGrant.get(key);
@@ -50,7 +50,7 @@ export class ShardOwners {
     const endsBefore = ends();
     const claim: Grant = {
       name,
-      who: `${process.name} (${String(fence)})`,
+      who: `${process.name} (${fence})`,
       fence,
       // Use the `lost` event to detect that the shard is lost. The abort signal is not enough, because it may have been
       // aborted earlier for another reason.

@@ -105,7 +105,7 @@ export async function passLatch(latch: Latch, shared: SharedResults): Promise<vo
   }
   const { possible } = shared.latch(latch.name);
   if (possible >= latch.size) return;
-  const counted = `${latch.name} was counted down by ${String(possible)} at most`;
+  const counted = `${latch.name} was counted down by ${possible} at most`;
   throw new Violation('passed-early', counted);
 }
 

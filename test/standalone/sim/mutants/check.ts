@@ -10,7 +10,7 @@ const wrong = MUTANTS.flatMap((mutant) => {
   return [...problems, ...undeclared].map((why) => `${mutant.name}: ${why}`);
 });
 for (const line of wrong) console.error(line);
-console.log(`${String(MUTANTS.length)} mutants checked`);
+console.log(`${MUTANTS.length} mutants checked`);
 process.exitCode = wrong.length === 0 ? 0 : 1;
 
 /** Finds the private members that the code uses without a declaration. A rename outside of `find` leaves such a use. */

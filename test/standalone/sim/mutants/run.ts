@@ -60,7 +60,7 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
   for (const alarm of alarms) process.stdout.write(`\n${alarm}\n`);
   const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
   const killed = tried.length - bad.length;
-  process.stdout.write(`\n${String(killed)} of ${String(tried.length)} killed, ${seconds} s\n`);
+  process.stdout.write(`\n${killed} of ${tried.length} killed, ${seconds} s\n`);
   process.exitCode = bad.length + alarms.length === 0 ? 0 : 1;
 }
 
@@ -71,8 +71,7 @@ function nameOf(evidence: Evidence): string {
 function line({ mutant, verdict }: Tried): string {
   const { name, shownBy } = mutant;
   const where = nameOf(shownBy);
-  const at =
-    verdict.kind === 'killed' && verdict.seed !== undefined ? ` seed ${String(verdict.seed)}` : '';
+  const at = verdict.kind === 'killed' && verdict.seed !== undefined ? ` seed ${verdict.seed}` : '';
   const what = verdict.kind === 'killed' ? verdict.by : verdict.kind.toUpperCase();
   const columns = [
     name.padEnd(40),
@@ -98,7 +97,7 @@ async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]>
     } else {
       const { scenario } = shownBy;
       const seed = verdict.seed ?? shownBy.seeds[0];
-      seeds.set(`scenario ${scenario} ${String(seed)}`, { seed, scenario });
+      seeds.set(`scenario ${scenario} ${seed}`, { seed, scenario });
     }
   }
   const alarms: string[] = [];

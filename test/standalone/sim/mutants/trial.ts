@@ -137,6 +137,6 @@ function run(
 }
 
 function tail(status: number | null, output: string): string {
-  if (status === null) return `was not detected within ${String(TIMEOUT_MS / 1_000)} s`;
+  if (status === null) return `was not detected within ${TIMEOUT_MS / 1_000} s`;
   return `crashes, which proves nothing:\n${output.split('\n').slice(-25).join('\n')}`;
 }

@@ -136,7 +136,7 @@ class BusyPermits {
 
   #newProcess(options: Parameters<World['process']>[1] = {}): VirtualProcess {
     const world = this.#world;
-    const name = `p${String(world.processes.length)}`;
+    const name = `p${world.processes.length}`;
     return world.process(name, {
       ttl: 5,
       connect: (host) => new ClusterRequests(world, host, name, this.#handler),

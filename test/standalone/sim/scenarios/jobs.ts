@@ -40,7 +40,7 @@ export const jobs: Scenario = {
     const options: JobOptions = {
       retries,
       // The backoff is short, so that all retries of a job that fails immediately finish before the next tick.
-      backoff: `${String(dice.between(10, 500))}ms`,
+      backoff: `${dice.between(10, 500)}ms`,
       every: EVERY_MS,
       atMost: dice.pick([6_000, 25_000]) ?? 0,
       atLeast: dice.pick([0, 2_000]) ?? 0,
@@ -51,7 +51,7 @@ export const jobs: Scenario = {
     const workers = new Map<VirtualProcess, Promise<void>>();
     const startWorker = (): void => {
       started += 1;
-      const process = world.process(`p${String(started)}`, {
+      const process = world.process(`p${started}`, {
         ttl: dice.pick(TTLS) ?? 5,
         skew: dice.between(-300_000, 300_000),
         rate: dice.pick([1, 1, 1.001, 0.99, 1.1, 0.9]) ?? 1,

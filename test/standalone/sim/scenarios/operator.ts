@@ -110,7 +110,7 @@ class OperatedCluster {
     // a session's container has terminated.
     const maxSkew = this.#dice.chance(0.8) ? 2_000 : 300_000;
     const skew = this.#dice.between(-maxSkew, maxSkew);
-    const pod = await this.#node.kubelet.pod(`p${String(this.#started)}`, skew);
+    const pod = await this.#node.kubelet.pod(`p${this.#started}`, skew);
     await this.#begin(pod, undefined);
   }
 

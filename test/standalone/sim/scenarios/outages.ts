@@ -64,10 +64,7 @@ export const outages: Scenario = {
       names: dice.pick([5, Infinity, Infinity]) ?? 0,
       tries: dice.pick([0, 0, 0.3]) ?? 0,
     };
-    world.note(
-      'busy',
-      `ttl=${String(ttl)} elections=${String(elections)} ${JSON.stringify(traffic)}`,
-    );
+    world.note('busy', `ttl=${ttl} elections=${elections} ${JSON.stringify(traffic)}`);
     const holdMs = dice.pick([100, 1_500, 8_000]) ?? 0;
     const limit = seed % 3 === 0 ? {} : { signal: new AbortController().signal };
     const recoveryMs = outage.hangs && !limit.signal ? UNLIMITED_RECOVERY_MS : RECOVERY_MS;
@@ -134,7 +131,7 @@ export async function holdAndLead(
   ttl: number,
 ): Promise<void> {
   const terms = Array.from({ length: elections }, (_, index) =>
-    process.lead(process.election(`tenant-${String(index)}`, { ttl: ttl * 1_000 })),
+    process.lead(process.election(`tenant-${index}`, { ttl: ttl * 1_000 })),
   );
   await world.time.settled(Promise.all([process.acquire('long'), ...terms]));
 }

@@ -24,7 +24,7 @@ export const extending: Scenario = {
     const byMs = isSkewed || dice.chance(0.5) ? 60_000 : 2_000;
     const spec = { mode: 'permit', of: 100, weight: 1 } as const;
     for (let index = 0; index < 30; index += 1) {
-      const process = world.process(`p${String(index)}`, { skew: isSkewed ? 30 * index : 0 });
+      const process = world.process(`p${index}`, { skew: isSkewed ? 30 * index : 0 });
       for (let permit = 0; permit < 2; permit += 1) {
         const held = await world.time.settled(process.acquire('x', { atMost: byMs }, spec));
         keepExtending({ world, process, dice }, held, byMs).catch((error: unknown) =>
@@ -62,7 +62,7 @@ export const stalled: Scenario = {
     const held = await world.time.settled(world.process('holder').acquire('x'));
     let isStalled = true;
     const call = async (options: { timeout?: number }): Promise<void> => {
-      const process = world.process(`p${String(world.processes.length)}`);
+      const process = world.process(`p${world.processes.length}`);
       while (isStalled) {
         await process.acquire('x', options).then((own) => own.release(), tolerate);
         world.operations += 1;

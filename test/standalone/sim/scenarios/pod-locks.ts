@@ -157,7 +157,7 @@ class PodLockCluster {
 
   #newProcess(): VirtualProcess {
     const world = this.#world;
-    const name = `p${String(world.processes.length)}`;
+    const name = `p${world.processes.length}`;
     return world.process(name, {
       ttl: this.#dice.pick([5, 8]) ?? 5,
       connect: (host) => new ClusterRequests(world, host, name, this.#handler),

@@ -96,9 +96,9 @@ class Queue {
   ) {
     this.#world = world;
     world.latency = () => dice.between(0.5, 5);
-    world.note('x', `ttl=${String(ttl)} processes=${String(processes)} holdMs=${String(holdMs)}`);
+    world.note('x', `ttl=${ttl} processes=${processes} holdMs=${holdMs}`);
     for (let index = 1; index <= processes; index += 1) {
-      const process = world.process(`p${String(index)}`, {
+      const process = world.process(`p${index}`, {
         ttl,
       });
       const loop = contend({ world, process, dice }, 'x', holdMs, () => this.#isRunning);

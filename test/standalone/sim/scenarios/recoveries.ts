@@ -65,7 +65,7 @@ export const recoveries: Scenario = {
     const dice = new Dice(seed * 5_581);
     const ttl = seed % 4 < 2 ? 15 : 300;
     const { latencyMs, keepsHolds, phases } = (seed % 2 ? stallThenSlow : twoHangs)(dice, ttl);
-    world.note('the control plane', `ttl=${String(ttl)} latency=${String(latencyMs)}`);
+    world.note('the control plane', `ttl=${ttl} latency=${latencyMs}`);
     const start = (name: string): VirtualProcess => world.process(name, { ttl });
     await holdAndLead(world, start('leader'), TERMS, ttl);
     const scheduler = start('scheduler');

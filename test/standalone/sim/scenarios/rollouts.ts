@@ -31,7 +31,7 @@ export const rollouts: Scenario = {
     world.latency = () => dice.between(0.3, 3);
     const programs: Program[] = [];
     for (let index = 0; index < PROGRAMS; index += 1) {
-      programs.push(new Program(world, `old${String(index)}`, dice));
+      programs.push(new Program(world, `old${index}`, dice));
       await world.time.advance(dice.mostlyShort(5_000));
     }
     await world.time.advance(dice.between(0, 2 * TTL_SECONDS * 1_000));

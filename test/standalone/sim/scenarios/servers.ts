@@ -173,7 +173,7 @@ class ServersScenario {
           const isOwner = process.host.peek(() => host?.ownsAll(1 << partition.number));
           if (!isOwner) return undefined;
           const { client, id, epoch, counter } = holder;
-          const attempt = `${client.slice(client.lastIndexOf('-') + 1)}.${String(id)}`;
+          const attempt = `${client.slice(client.lastIndexOf('-') + 1)}.${id}`;
           time.schedule(MAX_UNAWARE_MS, registry.taken(attempt, fenceOf(epoch, counter)));
           partition.forceRelease(holder, 'by force');
           return 'somebody on call';

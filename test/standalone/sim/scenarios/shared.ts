@@ -112,7 +112,7 @@ class SharedStateScenario {
   async #latch(process: VirtualProcess): Promise<void> {
     while (this.#working) {
       await sleep(process, this.#dice.mostlyShort(2_000));
-      const name = `latch-${String(this.#latches)}`;
+      const name = `latch-${this.#latches}`;
       const latch = process.shared.latch(name, { count: LATCH_COUNT });
       if (this.#dice.chance(0.3)) {
         const wait = passLatch(latch, this.#shared);
@@ -124,10 +124,10 @@ class SharedStateScenario {
       this.#world.operations += 1;
       // Move to the next latch once enough countdowns are confirmed.
       const { sure } = this.#shared.latch(name);
-      if (sure >= LATCH_COUNT && name === `latch-${String(this.#latches)}`) this.#latches += 1;
+      if (sure >= LATCH_COUNT && name === `latch-${this.#latches}`) this.#latches += 1;
     }
     // Count the last latch down to zero, so that its waiters finish.
-    const last = process.shared.latch(`latch-${String(this.#latches)}`, { count: LATCH_COUNT });
+    const last = process.shared.latch(`latch-${this.#latches}`, { count: LATCH_COUNT });
     while (this.#shared.latch(last.name).sure < LATCH_COUNT) {
       await countDown(last, this.#shared, undefined);
     }
@@ -168,7 +168,7 @@ class SharedStateScenario {
   /** Checks that new parties can pass the barrier, even if the barrier's Lease still lists crashed processes. */
   async #checkBarrierOpens(): Promise<void> {
     const world = this.#world;
-    const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
+    const parties = [1, 2, 3].map((index) => world.process(`later${index}`, { ttl: 3 }));
     const barriers = parties.map(({ shared: own }) => own.barrier(BARRIER, { parties: PARTIES }));
     await within(world, DRAIN_TIMEOUT_MS, 'a reset', barriers[0]?.reset() ?? Promise.resolve());
     const meeting = Promise.all(

@@ -134,10 +134,7 @@ class JobCluster {
 
   async #newPod(runsJob = true): Promise<VirtualProcess> {
     this.#started += 1;
-    const pod = await this.#node.kubelet.pod(
-      `p${String(this.#started)}`,
-      this.#dice.between(-500, 500),
-    );
+    const pod = await this.#node.kubelet.pod(`p${this.#started}`, this.#dice.between(-500, 500));
     return this.#begin(pod, undefined, runsJob);
   }
 

@@ -64,7 +64,7 @@ export class Connections {
       },
       listen: (accept) => {
         this.#made += 1;
-        const endpoint = { address: `10.0.0.1:${String(this.#made)}`, key: String(this.#made) };
+        const endpoint = { address: `10.0.0.1:${this.#made}`, key: String(this.#made) };
         const id = `${endpoint.address} ${endpoint.key}`;
         this.#servers.set(id, { party, accept });
         return Promise.resolve({ ...endpoint, close: () => void this.#servers.delete(id) });

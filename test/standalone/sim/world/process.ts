@@ -242,7 +242,7 @@ export class VirtualProcess {
       const term = await election.acquire(signal ? { ...options, signal } : options);
       this.claim(term, {
         name,
-        who: `${this.name} (${String(term.fence)})`,
+        who: `${this.name} (${term.fence})`,
         fence: term.fence,
         isRelied: () => this.alive && this.host.peek(() => term.valid),
         isStolen: false,
@@ -324,7 +324,7 @@ export class VirtualProcess {
       event.type === 'lost'
         ? this.#byAttempt.get(event.attempt)
         : event.type === 'expired'
-          ? this.#byGrant.get(`${event.attempt} ${String(event.fence)}`)
+          ? this.#byGrant.get(`${event.attempt} ${event.fence}`)
           : undefined;
     const claim = held && this.#claims.get(held);
     if (claim) invariants.ended(claim);
@@ -336,7 +336,7 @@ export class VirtualProcess {
     const { id: attempt } = (held as Hold).entry;
     const claim = {
       name: lock,
-      who: `${this.name} (${String(held.fence)})`,
+      who: `${this.name} (${held.fence})`,
       fence: held.fence,
       isRelied: () => registry.isAttemptRelied(attempt),
       ...(spec ? sharedModeOf(spec) : {}),
@@ -350,7 +350,7 @@ export class VirtualProcess {
     };
     progress.granted(lock, { at: time.now, process: this.name, attempt });
     this.#byAttempt.set(attempt, held);
-    this.#byGrant.set(`${attempt} ${String(held.fence)}`, held);
+    this.#byGrant.set(`${attempt} ${held.fence}`, held);
     this.holds(held, claim);
     return held;
   }

@@ -127,7 +127,7 @@ export class LeaseStore {
     this.#created += 1;
     const metadata = {
       ...lease.metadata,
-      uid: `uid-${String(this.#created)}`,
+      uid: `uid-${this.#created}`,
       creationTimestamp: new Date(this.#wall()).toISOString().replace(/\.\d+Z/, 'Z'),
     };
     const stored = { lease, owners: new FieldOwners() };

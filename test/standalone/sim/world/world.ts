@@ -125,7 +125,7 @@ export class World {
   }
 
   process(name: string, options: ProcessOptions = {}): VirtualProcess {
-    const random = seeded(seedOf(`${name} ${String(this.processes.length)}`, this.#seed));
+    const random = seeded(seedOf(`${name} ${this.processes.length}`, this.#seed));
     const process = new VirtualProcess(this, name, random, options);
     this.processes.push(process);
     return process;
@@ -174,7 +174,7 @@ export class World {
       const fault = choose(request);
       if (!fault) continue;
       request.fault = fault;
-      this.count('status' in fault ? `${fault.kind} ${String(fault.status)}` : fault.kind);
+      this.count('status' in fault ? `${fault.kind} ${fault.status}` : fault.kind);
       return fault;
     }
     return undefined;

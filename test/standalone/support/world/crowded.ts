@@ -22,7 +22,7 @@ export function isConditional(request: SentRequest): boolean {
 
 /** The annotations by which other newcomers have moved all marks, from the index `first` on. */
 export function movedMarks(value: string, first = 0): Record<string, string> {
-  const keys = Array.from({ length: 8 }, (_, index) => `leasehold-arrival-${String(index)}`);
+  const keys = Array.from({ length: 8 }, (_, index) => `leasehold-arrival-${index}`);
   return Object.fromEntries(keys.slice(first).map((key) => [key, value]));
 }
 
@@ -44,7 +44,7 @@ export class CrowdedWorld extends World {
   }
 
   spawn(count: number): VirtualProcess[] {
-    return Array.from({ length: count }, () => this.process(`p${String(this.processes.length)}`));
+    return Array.from({ length: count }, () => this.process(`p${this.processes.length}`));
   }
 
   async turn(process: VirtualProcess, spec: HoldSpec = SPECS.lock, holdMs = 20): Promise<void> {
@@ -80,11 +80,8 @@ export class CrowdedWorld extends World {
     const replace = (count: number): void => {
       const removed = Object.fromEntries(Object.keys(annotations).map((key) => [key, null]));
       const { revision } = this.store;
-      const ids = Array.from(
-        { length: count },
-        (_, index) => `${String(revision)}-${String(index)}`,
-      );
-      const fields = `ttl=15 mode=${mode} seen=${String(areAhead ? 1 : revision)}`;
+      const ids = Array.from({ length: count }, (_, index) => `${revision}-${index}`);
+      const fields = `ttl=15 mode=${mode} seen=${areAhead ? 1 : revision}`;
       annotations = Object.fromEntries(
         ids.map((id) => [QUEUE_PREFIX + id, `v=2 session=s${id} uid=u ${fields}`]),
       );

@@ -46,7 +46,7 @@ export class JobReplicas {
 
   create(overrides: ReplicaOptions = {}): Replica {
     const { ttl = 300_000, isSlow, work: act, ...options } = { ...this.#defaults, ...overrides };
-    const process = this.cluster.process(`replica${String(this.#processes.length + 1)}`, { ttl });
+    const process = this.cluster.process(`replica${this.#processes.length + 1}`, { ttl });
     this.#processes.push(process);
     const nightly = options.every === undefined && { cron: '0 1 * * *' };
     const job = process.leasehold.job('report', { ...nightly, atMost: '10m', ...options });

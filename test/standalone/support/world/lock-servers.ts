@@ -12,7 +12,7 @@ export const LOCK = 'order-17';
  * The name of the Lease for the partition that contains `LOCK`. The server that owns the partition stores state in this
  * Lease for the next owner.
  */
-export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
+export const PARTITION = `${SERVICE}.server.partition-${partitionOf(LOCK)}`;
 /**
  * The delay from the start of a server's shutdown until the handover of the partition that contains `LOCK`. A server
  * hands its partitions over one by one.

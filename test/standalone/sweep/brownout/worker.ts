@@ -72,7 +72,7 @@ async function runFleet(scenario: FleetScenario): Promise<FleetResult> {
     for (;;) await lock.run(work, options).catch(() => sleep(1_000));
   };
   for (let index = 0; index < FLEET_SIZE; index += 1) {
-    void keepWorking(await connect(), `work-${String(index)}`);
+    void keepWorking(await connect(), `work-${index}`);
     await time.advance(5_000 / FLEET_SIZE);
   }
   await time.advance(5_000);

@@ -29,7 +29,7 @@ async function keep(
 async function hold(context: Context): Promise<never> {
   const { signal } = new AbortController();
   for (let round = 0; ; round += 1) {
-    const lock = context.client.lock(`${context.name}-${String(round)}`);
+    const lock = context.client.lock(`${context.name}-${round}`);
     await lock.run((held) => keep(context, held), { signal }).catch(() => sleep(1_000));
   }
 }
@@ -62,7 +62,7 @@ export const PROGRAMS = {
     const { client, name, ttl } = context;
     const { signal } = new AbortController();
     for (let index = 0; index < 20; index += 1) {
-      const election = client.election(`${name}-${String(index)}`, { ttl });
+      const election = client.election(`${name}-${index}`, { ttl });
       void election.run((term) => keep(context, term), { signal });
       await sleep(200);
     }

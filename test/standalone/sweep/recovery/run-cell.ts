@@ -31,7 +31,7 @@ export async function runRecoveryCell(
   const score = { successes: 0, lostHolds: 0 };
   for (let index = 0; index < (cell.program === '20-terms' ? 1 : CLIENTS); index += 1) {
     const client = await connect({ ttl: cell.ttl, logger: SILENT_LOGGER });
-    const name = `client-${String(index)}`;
+    const name = `client-${index}`;
     const endsInMs = endsAt - time.now;
     void PROGRAMS[cell.program]({ ...cell, client, untilAborted, name, endsInMs, score });
     await time.advance(START_GAP_MS);

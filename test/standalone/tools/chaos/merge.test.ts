@@ -17,7 +17,7 @@ test('the histories of all workers are merged in time order', async () => {
   const slots = [[recorded('w0.1', 1, 4), recorded('w0.2', 7)], [recorded('w1.1', 2, 3, 9)]];
   const order: string[] = [];
   for await (const { from, line } of merged(slots)) {
-    order.push(`${from.process} ${String(line.at)}`);
+    order.push(`${from.process} ${line.at}`);
   }
   expect(order).toEqual(['w0.1 1', 'w1.1 2', 'w1.1 3', 'w0.1 4', 'w0.2 7', 'w1.1 9']);
 });

@@ -32,7 +32,7 @@ it('close() leaves no timer, socket, listener or held Lease, and the process exi
   await using other = await connectToServer(server, { identity: 'other', ttl: LONG_TTL });
   await other.lock(TAKEN).acquire();
   await other.election(`${TAKEN}-led`, LONG_TERM).acquire();
-  const row = Array.from({ length: 20 }, (_, index) => `${TAKEN}-${String(index)}`);
+  const row = Array.from({ length: 20 }, (_, index) => `${TAKEN}-${index}`);
   await Promise.all(row.map((name) => other.lock(name).acquire()));
   const before = leases(server).map(({ metadata }) => metadata.name);
 
