@@ -26,7 +26,7 @@ export function permitsFailure(
       `pass --permits ${stated} to run beside its other holders. To run alone, repeat this command when nobody uses the semaphore`,
     );
   }
-  const resize = cmd`leasehold resize ${lock} --permits ${permits} --stated ${stated} -n ${namespace}`;
+  const resize = cmd`leasehold resize ${lock} --permits ${String(permits)} --stated ${stated} -n ${namespace}`;
   return fail(
     `pass --permits ${stated}. To change the limit for all its users instead, first run: ${resize}`,
   );

@@ -118,7 +118,7 @@ function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number):
 
 function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): void {
   const { name, record, stated, limit } = semaphore;
-  const undoCommand = cmd`leasehold resize ${name.original} --permits ${limit} --stated ${stated} -n ${run.namespace}`;
+  const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} --stated ${String(stated)} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   run.facts([
     ['permits', `${limit} now, ${permits} after this change`],
