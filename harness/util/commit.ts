@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from './root.ts';
+
+const root = join(import.meta.dirname, '../..');
 
 /**
  * Returns the hash of the commit that is built, with the suffix `-dirty` if tracked files differ from it. Returns an
@@ -11,8 +12,8 @@ export function currentCommit(): string {
   const given = process.env.LEASEHOLD_BUILD_COMMIT;
   if (given !== undefined) return given;
   // In a copy of the sources inside another repository, git would name that repository's commit.
-  if (!existsSync(join(ROOT, '.git'))) return '';
+  if (!existsSync(join(root, '.git'))) return '';
   const args = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
-  const { status, stdout } = spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
+  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
   return status === 0 ? stdout.trim() : '';
 }
