@@ -111,7 +111,7 @@ function leaderless(election: ObservedElection, pods: NamespacePods): ElectionPr
     remedy: [
       { text: 'find out why', command: ['kubectl', verb, `pod/${pod}`, '-n', namespace] },
       {
-        text: 'only if the application no longer uses this election, delete the Lease',
+        text: 'only if the application has left this election permanently, delete the Lease',
         command: ['kubectl', 'delete', 'lease', lease, '-n', namespace],
       },
     ],

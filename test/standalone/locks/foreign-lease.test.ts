@@ -39,6 +39,7 @@ describe('a Lease that is not a lock', () => {
       .flatMap((file) => readFileSync(join(source, file), 'utf8').split('\n'))
       .filter((line) => !comment.test(line) && advice.test(line.replace('Do not delete', '')));
     expect(found).toEqual([
+      expect.stringContaining('only if the application has left this election permanently'),
       expect.stringContaining('only if the application was removed permanently'),
       expect.stringContaining('only if the lock server was uninstalled permanently'),
     ]);
