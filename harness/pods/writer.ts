@@ -1,16 +1,21 @@
 /**
- * An application with default settings, whose leader, lock and job write to PostgreSQL. No table has a unique key, so
+ * An application with default settings, whose leader, lock and jobs write to PostgreSQL. No table has a unique key, so
  * a doubled write stays visible.
  */
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { format } from 'node:util';
 import { connect, untilAborted } from 'leasehold';
 import { Pool } from 'pg';
 
 const WORK_MS = 2_000;
 
 const database = new Pool({ connectionString: process.env.DATABASE_URL });
-const leasehold = await connect({ releaseOnSignals: true });
+const leasehold = await connect({
+  releaseOnSignals: true,
+  onEvent: (event) =>
+    console.log(new Date().toISOString(), format('%O', event).replaceAll(/\s+/g, ' ')),
+});
 // The readiness probe.
 createServer((_, response) => response.end()).listen(8080);
 
@@ -47,11 +52,18 @@ async function takeTurns(): Promise<never> {
   }
 }
 
+/** Five of these take turns, so that one is always running. */
+function runJob(index: number): Promise<void> {
+  const name = `job-${index}`;
+  const schedule = { cron: `${2 * index}-59/10 * * * * *`, atMost: '1m' };
+  return leasehold.job(name, schedule).run(async ({ tick, signal }) => {
+    await sleep(WORK_MS, undefined, { signal });
+    await write(name, Math.floor(tick.getTime() / 10_000));
+  });
+}
+
 await Promise.all([
   leasehold.election('leader').run(lead),
   takeTurns(),
-  leasehold.job('job', { every: '5s', atMost: '1m' }).run(async ({ tick, signal }) => {
-    await sleep(WORK_MS, undefined, { signal });
-    await write('job', Math.floor(tick.getTime() / 5_000));
-  }),
+  ...[0, 1, 2, 3, 4].map(runJob),
 ]);

@@ -10,6 +10,7 @@ import { surroundings } from '../../harness/pods/surroundings.ts';
 import { World } from '../../harness/pods/world.ts';
 
 const ROLLOUTS = 10;
+const SOURCES = ['leader', 'lock', 'job-0', 'job-1', 'job-2', 'job-3', 'job-4'];
 
 /** The image has leasehold, but not `pg`. */
 async function bundleWriter(): Promise<string> {
@@ -24,7 +25,7 @@ async function bundleWriter(): Promise<string> {
 }
 
 test(
-  'a leader, a lock and a job of 2 s double and lose no write in ten rollouts',
+  'a leader, a lock and jobs of 2 s double and lose no write in ten rollouts',
   { timeout: 1_800_000 },
   async () => {
     const { node, ...environment } = await surroundings();
@@ -41,7 +42,7 @@ test(
       return rows.map(({ number }) => number);
     };
     const untilAllWrite = async (): Promise<void> => {
-      for (const source of ['leader', 'lock', 'job']) {
+      for (const source of SOURCES) {
         const { length } = await numbersOf(source);
         await expect.poll(async () => (await numbersOf(source)).length).toBeGreaterThan(length);
       }
@@ -64,12 +65,15 @@ test(
     }
     await world.kubectl('delete', 'deployment', 'app', '--cascade=foreground');
 
-    for (const source of ['leader', 'lock', 'job']) {
+    for (const source of SOURCES) {
       const numbers = await numbersOf(source);
       const [first = 0] = numbers;
       expect(numbers, source).toEqual(numbers.map((_, index) => first + index));
       process.stdout.write(`${source}: ${numbers.length} writes\n`);
     }
     expect(await numbersOf('lock began')).toEqual(await numbersOf('lock'));
+    // The rollouts have hit running work.
+    expect(world.logs.text()).toMatch(/'finishing'.*'lock lock'/);
+    expect(world.logs.text()).toMatch(/'finishing'.*'job job-/);
   },
 );
