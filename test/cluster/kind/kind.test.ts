@@ -148,7 +148,7 @@ test("npm run e2e -- --kind runs the suite on the kind cluster with the user's t
   });
   expect(await calls('imported image archive')).toHaveLength(1);
   expect(await calls('vitest')).toEqual([
-    'vitest run --project e2e crash --exclude **/*.long.test.ts --exclude **/{alive,controller.long,examples-image.long}.test.ts --exclude **/{argo-cd,node-failures,release}/*',
+    'vitest run --project e2e crash --exclude **/*.long.test.ts --exclude **/{alive,controller.long,examples-image.long,rollout-writes.long}.test.ts --exclude **/{argo-cd,node-failures,release}/*',
   ]);
 });
 
