@@ -20,8 +20,8 @@ import { CLUSTER_METHODS, NEW_CLUSTER } from './signatures.ts';
 
 export interface TestClusterOptions {
   /**
-   * The resourceVersion to start at. The default is 1. Some GKE clusters have very large versions, which give 24-digit
-   * fencing tokens. Pass `1763596440927791001n` to test with such versions.
+   * The resourceVersion to start at. The default is 1. Pass `1763596440927791001n` to test with fencing tokens that
+   * exceed 64 bits, as on some GKE clusters.
    */
   readonly initialResourceVersion?: bigint | string | undefined;
 }

@@ -24,7 +24,7 @@ export interface ShardsOptions {
 }
 
 export interface ShardsRunOptions {
-  /** Stops this member. It hands its shards over, and then `run()` resolves. */
+  /** Ends the membership: see {@link Shards.run}. */
   readonly signal?: AbortSignal | undefined;
 }
 
