@@ -16,13 +16,17 @@ interface FlagGroup {
 export async function commandsPage(): Promise<string> {
   const program = new Command('leasehold');
   for (const add of COMMANDS) add(program);
-  const connection = addClusterOptions(new Command()).options;
-  const confirmation = (
-    program.commands.find((command) => command.name() === 'trigger')?.options ?? []
-  ).filter(({ long = '' }) => ['--yes', '--dry-run', '--output'].includes(long));
+  const flagsOf = (name: string, flags: readonly string[]): Option[] =>
+    (program.commands.find((command) => command.name() === name)?.options ?? []).filter(
+      ({ long = '' }) => flags.includes(long),
+    );
   const groups = [
-    { name: 'Connection', options: connection },
-    { name: 'Confirmation', options: confirmation },
+    { name: 'Connection', options: addClusterOptions(new Command()).options },
+    { name: 'Confirmation', options: flagsOf('trigger', ['--yes', '--dry-run', '--output']) },
+    {
+      name: 'Subprocess',
+      options: flagsOf('exec', ['--crash-delay', '--forward-to', '--cleanup-timeout']),
+    },
   ];
   const overview = program.commands.map((command) => [
     `[\`${command.name()}\`](#${command.name()})`,

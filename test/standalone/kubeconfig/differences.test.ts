@@ -1,7 +1,7 @@
 /**
  * These tests show where `KubeConfig` of `@kubernetes/client-node` behaves differently from kubectl. leasehold has a
  * workaround for each difference. If a test fails after an update of client-node, that difference is gone. Then delete
- * the workaround and its row in docs/design/decisions.md.
+ * the workaround.
  */
 import { symlinkSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
