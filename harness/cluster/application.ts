@@ -8,9 +8,9 @@ import type { PolicyRule } from './objects.ts';
 
 const NAME = 'application';
 
-/** The RBAC rules for applications, read from `docs/guides/getting-started.md`. */
+/** The RBAC rules for applications, read from `docs/guides/express.md`. */
 export function applicationRules(): readonly PolicyRule[] {
-  return manifestsIn('docs/guides/getting-started.md').flatMap(({ rules }) => rules ?? []);
+  return manifestsIn('docs/guides/express.md').flatMap(({ rules }) => rules ?? []);
 }
 
 /** The RBAC rules for only the election `controller`, read from `docs/operations/permissions.md`. */
@@ -23,7 +23,7 @@ export function rulesOfRole(name: string): readonly PolicyRule[] {
   return find(manifestsOf('deploy/rbac-roles.yaml'), 'ClusterRole', name).rules ?? [];
 }
 
-/** Creates a user with exactly the permissions of `docs/guides/getting-started.md` in this namespace. */
+/** Creates a user with exactly the permissions of `docs/guides/express.md` in this namespace. */
 export async function applicationUser(
   cluster: ClusterAccess,
   namespace: string,

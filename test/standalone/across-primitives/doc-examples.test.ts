@@ -1,9 +1,12 @@
 import { compileFunction } from 'node:vm';
+import { load } from 'js-yaml';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { codeBlockWith } from '../../../harness/docs/code-blocks.ts';
 import { isLeaseholdError, untilAborted, type Leadership } from '../../../src/index.ts';
+import { LOCK_GATE, parseRequest } from '../../../src/protocol/pod-lock/request.ts';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { pause } from '../../../src/util/clock.ts';
+import type { Json } from '../../../src/util/lenient-json.ts';
 import { outcomeOf } from '../support/world/helpers.ts';
 
 let cluster: TestCluster;
@@ -193,4 +196,46 @@ test('replicas that start together repeat each unfinished tick once with the pro
   expect(unfinishedTicks).toHaveLength(4);
   expect(done).toEqual(unfinishedTicks.map(({ tick }) => Date.parse(tick)).toReversed());
   expect(errors).toEqual([]);
+});
+
+test("the README's leader runs in one replica, and another takes over when it closes", async () => {
+  const leaders = new Set<string>();
+  const [first] = ['a', 'b'].map((name) => {
+    const process = cluster.process(name);
+    void run(codeBlockWith('README.md', '.election('), process, {
+      reconcileUntil: async (signal: AbortSignal) => {
+        leaders.add(name);
+        await untilAborted(signal);
+        leaders.delete(name);
+      },
+    });
+    return process;
+  });
+  await cluster.advance('1m');
+  expect([...leaders]).toEqual(['a']);
+  void first?.leasehold.close();
+  await cluster.advance('5s');
+  expect([...leaders]).toEqual(['b']);
+});
+
+test("the README's job runs at 3:00 in one of two replicas", async () => {
+  const hours: number[] = [];
+  for (const name of ['a', 'b']) {
+    void run(codeBlockWith('README.md', '.job('), cluster.process(name), {
+      writeReportOf: ({ day }: { day: Date }) => void hours.push(day.getUTCHours()),
+    });
+  }
+  await cluster.advance('4h');
+  expect(hours).toEqual([3]);
+});
+
+test("the README's Pod requests the lock of the other examples, and has its gate", () => {
+  const { metadata, spec } = load(codeBlockWith('README.md', 'schedulingGates')) as {
+    metadata: { labels: Json };
+    spec: Json;
+  };
+  expect(parseRequest('billing', metadata.labels, {}, spec)).toMatchObject({
+    name: { original: 'invoices' },
+  });
+  expect(spec.schedulingGates).toEqual([{ name: LOCK_GATE }]);
 });

@@ -50,7 +50,6 @@ async function start(replica: string, block: string, isBlocking: boolean) {
 }
 
 it.each([
-  ['README.md', AWAIT, 'controller'],
   ['docs/guides/migrate.md', AWAIT, 'nodejs-leader-election'],
   [GUIDE, AWAIT, 'controller'],
   [GUIDE, RACE, 'orders'],

@@ -142,13 +142,13 @@ test('with few permissions, describe shows what it can, and calls the rest unkno
   expect(await described('pod/remote', podReader)).toContain('Holds unknown Waits for unknown');
 });
 
-test.each(['README.md', 'docs/operations/troubleshooting.md'])(
+test.each(['docs/guides/getting-started.md', 'docs/operations/troubleshooting.md'])(
   'the kubectl command of %s shows one row for each lock, with its holder',
   async (page) => {
     const { cluster, namespace } = fixture();
     const text = await readFile(new URL(`../../../../${page}`, import.meta.url), 'utf8');
     const [, command = ''] = /^\$ kubectl (get leases .*role=lock)/m.exec(text) ?? [];
-    const args = command.replace('billing', namespace).split(' ');
+    const args = [...command.replace(' -n billing', '').split(' '), '-n', namespace];
     const output = await runCommand(
       await findKubectl(),
       ...args,
