@@ -22,10 +22,6 @@ see docs/guides/sidecar.md.
 {{- if not (hasKey $resources $kind) }}{{ fail (printf "sidecar.resources takes requests and limits, not %s" $kind) }}{{ end -}}
 {{- range $name, $quantity := $quantities -}}
 {{- if not (kindIs "invalid" $quantity) -}}
-{{- /* Kubernetes would accept the policy, and then reject every Pod with the label. */ -}}
-{{- if not (regexMatch `^(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?\d+)?$` (toString $quantity)) -}}
-{{- fail (printf "sidecar.resources.%s.%s must be a quantity such as 200m or 256Mi, not %v" $kind $name $quantity) -}}
-{{- end -}}
 {{- $_ := set (get $resources $kind) $name $quantity -}}
 {{- end -}}
 {{- end -}}

@@ -63,7 +63,10 @@ test.each(['sidecar.resources', 'sidecar.resources.limits.cpu'])(
 );
 
 test.each([
-  ['sidecar.resources.limits.memory=1GB', 'limits.memory must be a quantity'],
+  // Kubernetes would accept the policy, and then reject every Pod with the label.
+  ['sidecar.resources.limits.memory=1GB', /limits\/memory': .*a quantity/],
+  ['sidecar.resources.limits.cpu=-1', /limits\/cpu': .*a quantity/],
+  ['sidecar.resources.limits.cpu=true', /limits\/cpu': .*a quantity/],
   ['sidecar.resources.limit.cpu=1', 'takes requests and limits'],
 ])('the chart rejects %s', async (value, message) => {
   await expect(renderedPolicy('--set', value)).rejects.toThrow(message);
