@@ -18,6 +18,7 @@ const CALLS = {
   ...callsOf((name) => orders.lock(name)),
   'local-acquire': local.acquire,
   'local-run': local.run,
+  'local-signal': local.signal,
 };
 
 export type Call = keyof typeof CALLS;

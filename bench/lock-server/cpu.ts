@@ -18,6 +18,7 @@ const CALLS = new Map<Call, string>([
   ['signal', 'a free lock by run() with its signal'],
   ['local-acquire', 'a local handover by acquire()'],
   ['local-run', 'a local handover by run()'],
+  ['local-signal', 'a local handover by run() with its signal'],
 ]);
 
 /**

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import type { Endpoint } from '../../src/lock-server/server/network.ts';
 import { processorTimeOf } from '../support/process-usage.ts';
 import type { Figure } from '../support/report.ts';
@@ -9,12 +10,15 @@ import { startRedisTls } from './redis-tls.ts';
 import { Servers } from './servers.ts';
 import { startClient } from '../peers/peer-worker.ts';
 
-const rounds = 24;
+const rounds = 22;
 /** These rounds are not counted, because the JIT is still compiling. */
-const warmUpRounds = 4;
+const warmUpRounds = 6;
 const pairs = 1_500;
 const crowdMilliseconds = 700;
 const coresMilliseconds = 3_000;
+/** Long enough for V8 to collect the garbage of an idle process, which discards much of its optimized code. */
+const idleMilliseconds = 30_000;
+const bursts = 3;
 
 /** One client process, and its samples. */
 interface System {
@@ -52,32 +56,52 @@ export async function free(testbed: Testbed): Promise<Figure[]> {
       );
     return { name, plain: start('false'), pipelined: start('true') };
   };
+  const figures: Figure[] = [];
+
   const [ours, ofPair] = [await own(single, 'acquire'), await own(pair, 'acquire')];
-  const [byRun, withSignal] = [await own(single, 'run'), await own(single, 'signal')];
-  const [bare, using] = [peer('redis', 'bare'), peer('redlock', 'using')];
-  const theirs = [bare, using].flatMap(({ plain, pipelined }) => [plain, pipelined]);
+  const bare = peer('redis', 'bare');
+  await takeTurns([ours, ofPair], bare);
+  figures.push(
+    ...compare(ours, bare, '', 'one server', 1.37),
+    ...compare(ofPair, bare, '-2', 'two servers', 1.52),
+    await coresInUse(ours.worker, single),
+  );
+  await stop(bare);
+
+  const byRun = await own(single, 'signal');
+  const using = peer('redlock', 'using');
+  await takeTurns([byRun], using);
+  figures.push(
+    ...compare(byRun, using, '', 'one server, by run() with its signal and by using()'),
+    await afterIdle(byRun, using),
+  );
+  await stop(using);
+
   const baseline = systemOf(await plainClient(testbed, 1));
   const baselinePair = systemOf(await plainClient(testbed, 2));
-  await takeTurns([ours, byRun, withSignal, ofPair, ...theirs, baseline, baselinePair]);
-  await Promise.all(theirs.map(({ worker }) => worker.stop()));
-  return [
-    ...compare(ours, bare, '', 'one server', 1.37),
-    await coresInUse(ours.worker, single),
-    ...compare(byRun, bare, '-run', 'one server, by run()'),
-    ...compare(withSignal, using, '', 'one server, by run() with its signal and by using()'),
-    ...compare(ofPair, bare, '-2', 'two servers', 1.52),
-    ...compare(baseline, bare, '-plain', 'baseline with only the messages, one server'),
-    ...compare(baselinePair, bare, '-plain-2', 'baseline with only the messages, two servers'),
-  ];
+  const again = peer('redis', 'bare');
+  await takeTurns([baseline, baselinePair], again);
+  figures.push(
+    ...compare(baseline, again, '-plain', 'baseline with only the messages, one server'),
+    ...compare(baselinePair, again, '-plain-2', 'baseline with only the messages, two servers'),
+  );
+  await stop(again);
+  return figures;
+}
+
+async function stop({ plain, pipelined }: Peer): Promise<void> {
+  await Promise.all([plain.worker.stop(), pipelined.worker.stop()]);
 }
 
 function systemOf(worker: Worker): System {
   return { worker, times: [], rates: [] };
 }
 
-async function takeTurns(systems: readonly System[]): Promise<void> {
+/** Only a few systems may take turns. Among many, each would be idle for so long that it runs as in {@link afterIdle}. */
+async function takeTurns(own: readonly System[], { plain, pipelined }: Peer): Promise<void> {
+  const systems = [...own, plain, pipelined];
   for (let round = 0; round < rounds; round += 1) {
-    for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
+    for (const system of systems) {
       const times = await system.worker.call<number[]>('oneByOne', pairs);
       const rate = await system.worker.call<number>('crowd', crowdMilliseconds);
       if (round < warmUpRounds) continue;
@@ -109,6 +133,23 @@ function compare(own: System, peer: Peer, suffix: string, how: string, atMost?: 
       meaning: `free locks per second with 100 callers in one process: ${rateOf(own)} over ${rateOf(busiest)}, ${settingOf(busiest)}`,
     },
   ];
+}
+
+/** Measures the first burst of processes that have been idle. Uses the faster setting of the peer. */
+async function afterIdle(own: System, { name, plain, pipelined }: Peer): Promise<Figure> {
+  const systems = [own, plain, pipelined].map(({ worker }) => systemOf(worker));
+  for (let burst = 0; burst < bursts; burst += 1) {
+    await setTimeout(idleMilliseconds);
+    for (const { worker, rates } of systems)
+      rates.push(await worker.call<number>('crowd', crowdMilliseconds));
+  }
+  const [ours = 0, ...others] = systems.map(({ rates }) => median(rates));
+  const theirs = Math.max(...others);
+  return {
+    name: `afterIdle/${name}`,
+    value: ours / theirs,
+    meaning: `the same rate in the first ${crowdMilliseconds} ms after ${idleMilliseconds / 1_000} s without a lock: ${ours.toFixed(0)} over ${theirs.toFixed(0)}`,
+  };
 }
 
 /** Shows whether client and server work at the same time. If they only wait for each other, they use one core together. */
