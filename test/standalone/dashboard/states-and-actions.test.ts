@@ -281,6 +281,22 @@ describe('a paused lock', () => {
     expect(scene.states).not.toContain('resolved');
   });
 
+  // The holders are sorted by their random ids, so the resized one is not always the first.
+  it.each([1, 2, 3, 4, 5, 6])(
+    'shows its resize beside %i holders that are configured with the same limit',
+    async (count) => {
+      await start(scene.app('old').leasehold.semaphore('x', { permits: 1 }).acquire());
+      for (const name of 'abcdef'.slice(0, count))
+        await start(scene.app(name).leasehold.semaphore('x', { permits: 8 }).acquire());
+      await scene.open();
+      await scene.press(await button(LOCK, 'resize'), '8');
+      await scene.advance('1m');
+      expect((await scene.page(LOCK)).view).toMatchObject({
+        permits: { held: count + 1, limit: 8, stated: 1, resized: true },
+      });
+    },
+  );
+
   it('without waiters says who has paused it', async () => {
     await start(scene.app('a').leasehold.semaphore('x', { permits: 2 }).acquire());
     await scene.open();
