@@ -4,9 +4,8 @@ import { addRepair } from '../../repair/options.ts';
 const MANUAL = `
 Asks the leader of an election to resign, waits until it has, and prints the new
 leader. A leader that uses leasehold sees the request at its next renewal (every
-2s by default), tells its work to stop, and releases the Lease when the work has
-ended. --to NAME chooses the next leader, by its identity or the name of its
-Pod.
+2s by default), stops its work, and releases the Lease when the work has ended.
+--to NAME chooses the next leader, by its identity or the name of its Pod.
 
 A leader that uses another library (such as client-go) ignores the request.
 Restart it, or use --force, which releases the Lease without notifying the

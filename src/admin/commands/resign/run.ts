@@ -153,7 +153,7 @@ function warning(writer: string | undefined, flags: ResignFlags): string {
     return 'WARNING: the Lease is taken without notifying the leader, which may take it right back. If another candidate takes it, both may act as leader until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
   }
   const graceful =
-    'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended. A frozen or partitioned leader is replaced when its Lease expires, and may then still work.';
+    'The leader sees the request at its next renewal, stops its work, and resigns when that has ended. A frozen or partitioned leader is replaced when its Lease expires, and may then still work.';
   if (writer === undefined || writer === FIELD_MANAGER) return graceful;
   return `${graceful} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
 }
