@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import type { Pair } from '../../../harness/cluster/version-pairs.ts';
 import type { Results } from './results.ts';
-import { SUITES } from './suites.ts';
+import { MINOR_VERSION, SUITES } from './suites.ts';
 
 const path = join(import.meta.dirname, '../../../docs/reference/support.md');
 const BEGIN = '<!-- begin: written by `npm run versions` -->';
@@ -19,38 +19,41 @@ export async function writePage(pairs: readonly Pair[], results: Results): Promi
   await writeFile(path, await format(parts.join('\n\n'), { ...style, parser: 'markdown' }));
 }
 
-/** Lists only suites that have passed, under the version of leasehold that they tested. Pairs with equal results share a row. */
-export function renderResults(pairs: readonly Pair[], results: Results): string {
+/**
+ * Lists the suites that have passed with this version of leasehold, and the pairs without any. Pairs with equal results
+ * share a row.
+ */
+export function renderResults(
+  pairs: readonly Pair[],
+  results: Results,
+  leasehold = MINOR_VERSION,
+): string {
   const rows = new Map<string, string[]>();
+  const untested: string[] = [];
+  const failed = new Map<string, string[]>();
   for (const { name, storage } of pairs) {
-    const passed = SUITES.flatMap((suite) => {
+    const runs = SUITES.flatMap((suite) => {
       const result = results[name]?.[suite];
-      return result?.failed.length === 0 && result.passed > 0 ? [{ suite, ...result }] : [];
+      return result?.leasehold === leasehold ? [{ suite, ...result }] : [];
     });
-    for (const { leasehold, apiServer } of passed) {
-      const suites = passed
-        .filter((other) => other.leasehold === leasehold && other.apiServer === apiServer)
-        .map(({ suite }) => suite);
-      const row = `${leasehold} | ${storage.kind} ${storage.version} | ${suites.join(', ')}`;
-      rows.set(row, [...(rows.get(row) ?? []), apiServer]);
+    if (runs.length === 0) untested.push(name);
+    const passed = runs.filter((run) => run.failed.length === 0 && run.passed > 0);
+    for (const [apiServer, same] of Map.groupBy(passed, (run) => run.apiServer)) {
+      const row = `${storage.kind} ${storage.version} | ${same.map(({ suite }) => suite).join(', ')}`;
+      rows.getOrInsert(row, []).push(apiServer);
     }
+    for (const test of new Set(runs.flatMap((run) => run.failed)))
+      failed.getOrInsert(test, []).push(`\`${name}\``);
   }
-  const lines = [...rows].map(
-    ([row, servers]) => `| ${[...new Set(servers)].join(', ')} | ${row} |`,
-  );
-  return `| kube-apiserver | leasehold | storage | suites that passed |
-| --- | --- | --- | --- |
-${lines.join('\n')}
-${failures(pairs, results)}`;
-}
-
-function failures(pairs: readonly Pair[], results: Results): string {
-  const pairsOf = new Map<string, string[]>();
-  for (const { name } of pairs) {
-    for (const test of new Set(SUITES.flatMap((suite) => results[name]?.[suite]?.failed ?? []))) {
-      pairsOf.set(test, [...(pairsOf.get(test) ?? []), `\`${name}\``]);
-    }
-  }
-  const lines = [...pairsOf].map(([test, names]) => `- ${test}: ${names.join(', ')}`);
-  return lines.length === 0 ? '' : `\n### Failed\n\n${lines.join('\n')}\n`;
+  const table = [
+    `| kube-apiserver | storage | suites that pass with leasehold ${leasehold} |`,
+    '| --- | --- | --- |',
+    ...[...rows].map(([row, servers]) => `| ${servers.join(', ')} | ${row} |`),
+  ];
+  const failures = [...failed].map(([test, names]) => `- ${test}: ${names.join(', ')}`);
+  return [
+    table.join('\n'),
+    untested.length > 0 ? `Not tested with this version: ${untested.join(', ')}.` : '',
+    failures.length > 0 ? `### Failed\n\n${failures.join('\n')}` : '',
+  ].join('\n\n');
 }

@@ -11,6 +11,9 @@ import { type Result, testedCommit } from './results.ts';
 import { ROOT } from '../../../harness/util/root.ts';
 
 /** The suites that depend on the API server or its storage, fastest first. */
+/** The version of leasehold under which results are recorded. */
+export const MINOR_VERSION = VERSION.replace(/\.\d+$/, '');
+
 export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
 /** The folders and files with the tests of each suite. */
@@ -87,8 +90,12 @@ export async function runSuite(
   if (found.passed === 0 && found.failed.length === 0) {
     throw new ClusterProcessError(`suite ${suite} did not start on ${pair.name}; see ${log}`);
   }
-  const leasehold = VERSION.replace(/\.\d+$/, '');
-  return { ...found, commit, leasehold, apiServer: versionOf(join(assets, 'kube-apiserver')) };
+  return {
+    ...found,
+    commit,
+    leasehold: MINOR_VERSION,
+    apiServer: versionOf(join(assets, 'kube-apiserver')),
+  };
 }
 
 /** Extracts the number of passed tests and the names of the failed tests from a report. */
