@@ -8,6 +8,7 @@ import { calls, teardowns } from './programs/calls.ts';
 import { generatedCallers } from './programs/generated.ts';
 import { memory } from './programs/memory.ts';
 import { methods } from './programs/methods.ts';
+import { shutdowns } from './programs/shutdowns.ts';
 import { survival } from './programs/survival.ts';
 import { transport } from './programs/transport.ts';
 import { genericName, type Program } from './stage.ts';
@@ -32,6 +33,7 @@ async function list(isFull: boolean): Promise<string[]> {
     ...survival(isFull),
     ...transport(isFull),
     ...methods(),
+    ...shutdowns(isFull),
   ];
   for (const program of all) programs.set(program.name, program);
   if (programs.size < all.length) throw new Error('two programs have the same name');

@@ -2,15 +2,19 @@
 import { setImmediate } from 'node:timers/promises';
 import { of } from 'rxjs';
 import type { TestProcess } from '../../../../src/testing/index.ts';
-import { untilAborted } from '../../../../src/util/abort.ts';
 import { deleteSessions, SERVICE } from '../../contract/protected-work.ts';
 import { inTestCluster, type Program, type Stage } from '../stage.ts';
 import { ENTRY_POINTS, type Work } from './entry-points.ts';
 
 const WORKS = {
-  'waits for its signal': () => (handle) => untilAborted(handle().signal),
-  'rejects on its signal': () => (handle) =>
-    untilAborted(handle().signal).then(() => Promise.reject(new Error('aborted'))),
+  'waits for its signal':
+    ({ build }) =>
+    (handle) =>
+      build.library.untilAborted(handle().signal),
+  'rejects on its signal':
+    ({ build }) =>
+    (handle) =>
+      build.library.untilAborted(handle().signal).then(() => Promise.reject(new Error('aborted'))),
   'ignores its signal':
     ({ sleep }) =>
     () =>
@@ -97,7 +101,7 @@ export function* calls(isFull: boolean): Iterable<Program> {
               );
             await cluster.advance('3s');
             if (steps.before) {
-              start(rival, WORKS['waits for its signal']());
+              start(rival, WORKS['waits for its signal'](stage));
               await cluster.advance('2s');
               await steps.before(rival, stage);
             }
@@ -140,7 +144,7 @@ export function* teardowns(): Iterable<Program> {
         const [self, rival] = [cluster.process('self'), cluster.process('rival')];
         void trace.call(
           'rival call',
-          enter(rival.leasehold, WORKS['waits for its signal'](), stage),
+          enter(rival.leasehold, WORKS['waits for its signal'](stage), stage),
         );
         await cluster.advance('5s');
         rival.crash();

@@ -1,5 +1,4 @@
 import type { Held, Leasehold } from '../../../../src/index.ts';
-import { untilAborted } from '../../../../src/util/abort.ts';
 import { SERVICE } from '../../contract/protected-work.ts';
 import type { Stage } from '../stage.ts';
 import { startNest } from './nest.ts';
@@ -116,7 +115,7 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
   ),
   '@Locked as a cleanup': decorated((service, work, { build }) =>
     service.expiring(() =>
-      untilAborted(build.nest.currentHold().signal).then(() => service.locked(work)),
+      build.library.untilAborted(build.nest.currentHold().signal).then(() => service.locked(work)),
     ),
   ),
   '@WhileLeading': inBackground(({ WhileLeading }) => [WhileLeading('x')]),

@@ -1,8 +1,8 @@
 /** Ordinary uses of the public methods. Requests take time here, so the order of concurrent calls shows. */
 import 'reflect-metadata';
 import { Test } from '@nestjs/testing';
-import type { Leasehold, Lock, Status } from '../../../../src/index.ts';
-import { untilAborted } from '../../../../src/util/abort.ts';
+import type { JobOptions, Leasehold, Lock, Status } from '../../../../src/index.ts';
+import { pause } from '../../../../src/util/clock.ts';
 import { SERVICE } from '../../contract/protected-work.ts';
 import { FAULTS } from '../../sweep/faults.ts';
 import { sleep } from '../../sweep/virtual-globals.ts';
@@ -16,6 +16,12 @@ const MAX_DURATION_MS = 120_000;
 /** The time after which all processes have noticed a change. */
 const PROPAGATION_MS = 1_500;
 const JOB = { cron: '0 12 * * *', atMost: '30s' } as const;
+/** The last ticks of `JOB` before the start of virtual time, the oldest first. */
+const PAST_TICKS = [
+  '2025-12-29T12:00:00Z',
+  '2025-12-30T12:00:00Z',
+  '2025-12-31T12:00:00Z',
+] as const;
 
 interface Context {
   readonly build: Build;
@@ -33,10 +39,10 @@ function summaryOf({ state, held, holders, waiting }: Status): unknown {
 
 /** Background work keeps a lock until somebody asks for it, and then queues again. */
 function askThenRun(lockOf: (client: Leasehold) => Pick<Lock, 'run' | 'requestRelease'>): Use {
-  return async ({ self }) => {
+  return async ({ build: { library }, self }) => {
     const lock = lockOf(self);
     const work = async (): Promise<never> => {
-      for (;;) await lock.run(({ releaseRequested }) => untilAborted(releaseRequested));
+      for (;;) await lock.run(({ releaseRequested }) => library.untilAborted(releaseRequested));
     };
     void work();
     for (let round = 0; round < 10; round += 1) {
@@ -45,6 +51,27 @@ function askThenRun(lockOf: (client: Leasehold) => Pick<Lock, 'run' | 'requestRe
       await lock.run(() => undefined, { timeout: '3s' }).catch(() => undefined);
     }
   };
+}
+
+/** Both processes call `run`. The first one is stopped, and the second one takes over. */
+function handOver(
+  run: (client: Leasehold, signal: AbortSignal, library: Build['library']) => Promise<unknown>,
+): Use {
+  return async ({ build: { library }, self, rival }) => {
+    const stop = new AbortController();
+    const running = run(self, stop.signal, library);
+    await sleep(5_000);
+    void run(rival, new AbortController().signal, library);
+    await sleep(PROPAGATION_MS);
+    stop.abort();
+    await Promise.allSettled([running]);
+    await sleep(10_000);
+  };
+}
+
+/** Calls `tryRun`, and records the tick that it has run. */
+async function callOnce({ self, record }: Context, options: JobOptions): Promise<void> {
+  await self.job('x', options).tryRun(({ tick }) => record('a tick', tick));
 }
 
 const USES: Record<string, Use> = {
@@ -134,16 +161,73 @@ const USES: Record<string, Use> = {
     await held.release();
     await locks.tryAcquire();
   },
-  async 'a leader that is stopped'({ self, rival, record }) {
+  async 'a leader that is stopped'({ build: { library }, self, rival, record }) {
     const stop = new AbortController();
     const leading = self
       .election('x')
-      .run(({ signal }) => untilAborted(signal), { signal: stop.signal });
+      .run(({ signal }) => library.untilAborted(signal), { signal: stop.signal });
     await sleep(PROPAGATION_MS);
     const next = rival.election('x').acquire();
     stop.abort();
     await leading;
     record('the successor leads', (await next).valid);
+  },
+  'a leader that is stopped, and resigns': handOver((client, signal, { untilAborted }) =>
+    client
+      .election('x')
+      .run((term) => untilAborted(term.signal).then(() => term.resign()), { signal }),
+  ),
+  'a leader that is stopped, resigns, and then cleans up': handOver(
+    (client, signal, { untilAborted }) =>
+      client.election('x').run(
+        async (term) => {
+          await untilAborted(term.signal);
+          await term.resign();
+          await sleep(2_000);
+        },
+        { signal },
+      ),
+  ),
+  'an inner lock that is stopped, and releases': handOver((client, signal, { untilAborted }) =>
+    client.election('x').run(
+      async (term) => {
+        await client
+          .lock('y')
+          .run((held) => untilAborted(held.signal).then(() => held.release()), {
+            signal: term.signal,
+          });
+        await term.resign();
+      },
+      { signal },
+    ),
+  ),
+  'a shard that is stopped, and releases': handOver((client, signal, { untilAborted }) =>
+    client
+      .shards('x', { count: 1 })
+      .run((shard) => untilAborted(shard.signal).then(() => shard.release()), { signal }),
+  ),
+  'an inner lock that races a request against the outer signal': handOver(
+    (client, signal, { untilAborted }) =>
+      client.election('x').run(
+        (term) =>
+          client
+            .lock('y')
+            .run(
+              (held) =>
+                Promise.race([untilAborted(held.signal), pause(client.clock, 60_000, held.signal)]),
+              {
+                signal: term.signal,
+              },
+            ),
+        { signal },
+      ),
+  ),
+  async 'a leader that resigns, and then throws'({ self }) {
+    const leading = self.election('x').run(async (term) => {
+      await term.resign();
+      throw new Error('declined');
+    });
+    await Promise.race([Promise.allSettled([leading]), sleep(30_000)]);
   },
   async 'an election'({ self, rival, record }) {
     const first = self.election('x', { identity: 'first', priority: 1 });
@@ -179,9 +263,63 @@ const USES: Record<string, Use> = {
     await job.trigger();
     await sleep(PROPAGATION_MS);
   },
-  async shards({ self, rival, record }) {
+  async 'the queue of a job'({ self, rival, record }) {
+    const job = self.job('x', JOB);
+    void rival.job('x', JOB).run(({ tick }) => sleep(5_000).then(() => record('a tick', tick)));
+    await sleep(10_000);
+    await job.trigger();
+    await sleep(PROPAGATION_MS);
+    for (const tick of PAST_TICKS) await job.trigger({ tick, queue: true, again: true });
+    record('withdrawn', await job.withdraw({ tick: PAST_TICKS[1] }));
+    record(
+      'queue',
+      (await job.status()).queuedTicks.map(({ tick }) => tick),
+    );
+    await sleep(30_000);
+    record('last queue', (await job.status()).queuedTicks);
+  },
+  async 'a trigger that is withdrawn'({ self, rival, record }) {
+    const job = self.job('x', JOB);
+    void rival.job('x', JOB).run(() => sleep(5_000));
+    await sleep(10_000);
+    await job.trigger();
+    await sleep(PROPAGATION_MS);
+    await job.trigger();
+    record('withdrawn', [await job.withdraw(), await job.withdraw()]);
+    await sleep(30_000);
+  },
+  async 'tryRun after a trigger'({ self, rival, record }) {
+    const job = self.job('x', JOB);
+    await job.tryRun(() => undefined);
+    await rival.job('x', JOB).trigger();
+    record('triggered', (await job.tryRun(() => undefined)) !== undefined);
+  },
+  async 'tryRun after a trigger of a tick'(context) {
+    await callOnce(context, JOB);
+    await context.rival.job('x', JOB).trigger({ tick: PAST_TICKS[0], again: true });
+    await callOnce(context, JOB);
+  },
+  async 'tryRun less often than its schedule'({ self, record }) {
+    const job = self.job('x', { every: '20s', atMost: '5s' });
+    await job.tryRun(() => undefined);
+    await sleep(110_000);
+    await job.tryRun(() => undefined);
+    record('missed', (await job.status()).missedTicks.length);
+  },
+  async 'a late tryRun that skips'(context) {
+    // The tick is 5 s after the start of virtual time.
+    const options = { ...JOB, cron: '45 16 * * * *', catchUp: 'skip' } as const;
+    await callOnce(context, options);
+    await sleep(90_000);
+    await callOnce(context, options);
+  },
+  async 'tryRun with a changed cron'(context) {
+    await callOnce(context, JOB);
+    await callOnce(context, { ...JOB, cron: '0 18 * * *' });
+  },
+  async shards({ build: { library }, self, rival, record }) {
     const shards = self.shards('x', { count: 2 });
-    const running = shards.run(({ signal }) => untilAborted(signal));
+    const running = shards.run(({ signal }) => library.untilAborted(signal));
     await sleep(10_000);
     record('status', (await rival.shards('x', { count: 2 }).status()).map(summaryOf));
     await Promise.all([running, self.close()]);
@@ -266,6 +404,25 @@ export function* methods(): Iterable<Program> {
       await time.settled(trace.call('close', app.close()));
     }
   });
+
+  yield inTestCluster(
+    'methods: the lock of a leader that crashes',
+    async ({ build, cluster, trace }) => {
+      const { untilAborted } = build.library;
+      const [self, rival] = [cluster.process('self'), cluster.process('rival')];
+      for (const process of [self, rival]) {
+        const client = trace.wrap(process.name, process.leasehold);
+        void client
+          .election('x')
+          .run(({ signal }) =>
+            client.lock('y').run((held) => untilAborted(held.signal), { signal }),
+          );
+        await cluster.advance('10s');
+      }
+      self.crash();
+      await cluster.advance('1m');
+    },
+  );
 
   // Only a TestCluster has a lock server without sockets.
   yield inTestCluster('methods: a lock server and a TestCluster', async ({ cluster, trace }) => {

@@ -1,7 +1,9 @@
 /** Programs whose clients come from `connect()`, with their real connection pools, as in the sweep. */
 import { Agent } from 'node:http';
 import { join } from 'node:path';
-import type { Leasehold } from '../../../../src/index.ts';
+import type { ConnectOptions, Leasehold } from '../../../../src/index.ts';
+import { systemClock } from '../../../../src/kube/system-clock.ts';
+import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 import { FAULTS, ONSET_MS } from '../../sweep/faults.ts';
 import { FaultyServer } from '../../sweep/server.ts';
@@ -17,7 +19,7 @@ interface Stage {
   readonly trace: Trace;
   readonly server: FaultyServer;
   readonly time: VirtualTime;
-  readonly connect: (name: string) => Promise<Leasehold>;
+  readonly connect: (name: string, options?: ConnectOptions) => Promise<Leasehold>;
 }
 
 export function overHttp(name: string, play: (stage: Stage) => Promise<void>): Program {
@@ -25,14 +27,21 @@ export function overHttp(name: string, play: (stage: Stage) => Promise<void>): P
     name,
     async run(build, seed) {
       const time = installVirtualGlobals(seed);
-      const server = new FaultyServer(seed);
+      // Jobs use the server's clock, so that clock must run.
+      const handler = new ApiHandler({
+        clock: systemClock(),
+        random: Math.random,
+        tokenKey: 'key',
+      });
+      const server = new FaultyServer(seed, handler);
       Object.assign(Agent.prototype, { createConnection: () => server.accept() });
       const trace = new Trace(() => time.now);
-      const connect: Stage['connect'] = async (process) => {
+      const connect: Stage['connect'] = async (process, options) => {
         const client = await build.library.connect({
           kubeconfig,
           checkPermissions: false,
           onEvent: (event) => noteEvent(trace, process, event),
+          ...options,
         });
         await time.settled(client.lock('warm-up').run(() => undefined));
         return trace.wrap(process, client);
