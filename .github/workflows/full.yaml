@@ -15,7 +15,7 @@ jobs:
       jobs: ${{ steps.list.outputs.jobs }}
       seed: ${{ steps.date.outputs.seed }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: { persist-credentials: false }
       - id: list
         # Naming the shell enables pipefail.
@@ -48,9 +48,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: { persist-credentials: false }
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: { node-version: 26, package-manager-cache: false }
       - uses: actions/download-artifact@v8
         with: { pattern: 'ledger-*', path: ledgers }

@@ -13,18 +13,18 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         # The compatibility tests build the last release.
         with: { fetch-depth: 0, persist-credentials: false }
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: { node-version: 26, package-manager-cache: false }
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with: { go-version-file: clients/go/go.mod, cache: false }
       - uses: ./.github/actions/setup-languages
       - uses: mamba-org/setup-micromamba@v3
       # Pushes to main fill the cache for pull requests. The full tier, and so a release, builds everything itself.
       - if: inputs.job == ''
-        uses: actions/cache@v5
+        uses: actions/cache@v6
         with:
           path: |
             ${{ runner.temp }}/cache/leasehold/*

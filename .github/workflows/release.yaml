@@ -20,9 +20,9 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with: { persist-credentials: false }
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: { node-version: 26, package-manager-cache: false }
       - uses: ./.github/actions/setup-languages
       - uses: azure/setup-helm@v5
@@ -39,12 +39,12 @@ jobs:
           npm run release -- --registry "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
           IFS=@ read -r name digest < release/image.txt
           printf 'name=%s\ndigest=%s\n' "$name" "$digest" >> "$GITHUB_OUTPUT"
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-name: ${{ steps.release.outputs.name }}
           subject-digest: ${{ steps.release.outputs.digest }}
           push-to-registry: true
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with: { subject-checksums: release/SHA256SUMS }
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' release/*
         env:

@@ -3,9 +3,9 @@ description: Installs the Python, Java and Maven that build the clients.
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with: { python-version: '3.15' }
-    - uses: actions/setup-java@v5
+    - uses: actions/setup-java@v6
       with: { distribution: temurin, java-version: 25 }
     - shell: bash
       working-directory: ${{ runner.temp }}
