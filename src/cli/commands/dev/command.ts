@@ -232,7 +232,8 @@ function shutdownSignal(): AbortSignal {
 function announce(kubeconfig: string, url: string, dashboard: string | undefined): void {
   void print(
     `export KUBECONFIG=${quoted(kubeconfig)}\n` +
-      `# ${url} is ready; Ctrl-C ends it. In another terminal, after the line above:\n` +
+      `# ${url} is ready; Ctrl-C ends it.\n` +
+      '# In another terminal, after the export:\n' +
       `#   ${invocation().program} exec demo -- sh -c 'kubectl get leases; sleep 30'\n` +
       (dashboard === undefined ? '' : `# In the browser: ${dashboard}\n`),
   );
