@@ -11,7 +11,7 @@ const { platform, arch } = process;
 /** The npm packages in which the makers publish the executables. The packages `bun` and `deno` only wrap these. */
 const PACKAGES = {
   bun: {
-    name: `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : 'x64-baseline'}`,
+    name: `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : arch}`,
     file: 'bin/bun',
   },
   deno: { name: `@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`, file: 'deno' },

@@ -18,9 +18,9 @@ type Release = [runtime: Runtime, version: string];
 
 const SUPPORTED: Release[] = [
   ['bun', MIN_VERSIONS.bun],
-  ['bun', '1.4.5'],
+  ['bun', '1.5.0'],
   ['deno', MIN_VERSIONS.deno],
-  ['deno', '2.9.10'],
+  ['deno', '2.9.11'],
 ];
 /** The last versions before the supported ones. They cannot use lock servers. */
 const UNSUPPORTED: Release[] = [
