@@ -21,9 +21,9 @@ const DEPENDENCIES = {
   next: '16.5.3',
   react: '19.3.1',
   'react-dom': '19.3.1',
-  typescript: '6.0.3',
-  '@types/node': '24.19.5',
-  '@types/react': '19.2.2',
+  typescript: '7.1.2',
+  '@types/node': '26.6.13',
+  '@types/react': '19.3.5',
 };
 const NO_TELEMETRY = { NEXT_TELEMETRY_DISABLED: '1' };
 const BUILD_TIMEOUT_MS = 900_000;
