@@ -47,7 +47,8 @@ async function checkReleased(): Promise<boolean[]> {
   for (const language of languages) await buildDriver(language, drivers, root);
   // The released fakes imitate the released sidecar, and never talk to this one.
   const clients = ['scenarios.test.ts', '-t', String.raw`^(\w+ ){1,2}client\b`];
-  return [...passed, await runScenarios(clients, { LEASEHOLD_DRIVERS: drivers })];
+  const variables = { LEASEHOLD_DRIVERS: drivers, LEASEHOLD_RELEASED_CLIENTS: RELEASE.version };
+  return [...passed, await runScenarios(clients, variables)];
 }
 
 async function checkPackages(title: string, root?: string): Promise<boolean[]> {
