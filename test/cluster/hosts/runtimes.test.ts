@@ -179,8 +179,10 @@ describe.each(SUPPORTED)('%s %s', (runtime, version) => {
     const { port } = receiver.address() as AddressInfo;
     const path = await writeApp(`
       await leasehold.election('controller', ${JSON.stringify(LONG_TERM)}).run(async ({ signal }) => {
-        fetch('http://127.0.0.1:${port}', { method: 'POST', signal }).catch(() => console.log('cut'));
+        const request = fetch('http://127.0.0.1:${port}', { method: 'POST', signal }).catch(() => console.log('cut'));
         await untilAborted(signal);
+        // Bun rejects the request from another thread, which can be slower than the exit.
+        await request;
       });`);
     const app = await start(command(path));
     await received;
