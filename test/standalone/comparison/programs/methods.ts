@@ -191,11 +191,9 @@ const USES: Record<string, Use> = {
   'an inner lock that is stopped, and releases': handOver((client, signal, { untilAborted }) =>
     client.election('x').run(
       async (term) => {
-        await client
-          .lock('y')
-          .run((held) => untilAborted(held.signal).then(() => held.release()), {
-            signal: term.signal,
-          });
+        await client.lock('y').run((held) => untilAborted(held.signal).then(() => held.release()), {
+          signal: term.signal,
+        });
         await term.resign();
       },
       { signal },
