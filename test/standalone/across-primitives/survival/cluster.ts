@@ -3,6 +3,7 @@ import { Leasehold } from '../../../../src/client/leasehold.ts';
 import { serve } from '../../../../src/lock-server/server/serve.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
+import { untilAborted } from '../../../../src/util/abort.ts';
 import type { LeaseholdEvent } from '../../../../src/util/events.ts';
 import type { Grant } from '../../sim/invariants/claims.ts';
 import { CONTAINER, Kubelet } from '../../sim/life/kubelet.ts';
@@ -18,6 +19,7 @@ const KUBELET_DELAY_MS = 500;
 export class Cluster extends World implements PodCluster {
   readonly pods: Pod[] = [];
   readonly dice = new Dice(1);
+  readonly untilAborted = untilAborted;
   limit: number | undefined;
   readonly #handler = new ApiHandler({
     clock: new VirtualHost(this.time),

@@ -1,4 +1,3 @@
-import { untilAborted } from '../../../../src/util/abort.ts';
 import assert from 'node:assert';
 import { leadOnce } from '../../../../harness/util/lead-once.ts';
 import { PARTITIONS, partitionOf } from '../../../../src/lock-server/server/messages.ts';
@@ -170,7 +169,7 @@ function ownShards(needsAll: boolean): Program {
         pod.workUnder(`shard ${shard.shard}`, shard, {
           async work() {
             owned += 1;
-            const stopped = untilAborted(shard.signal);
+            const stopped = pod.cluster.untilAborted(shard.signal);
             while (!shard.signal.aborted) {
               if (!needsAll || owned === count) pod.continued();
               await pod.sleep(shard.signal);

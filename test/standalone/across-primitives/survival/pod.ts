@@ -1,7 +1,6 @@
 import type { Leasehold } from '../../../../src/client/leasehold.ts';
 import type { JobOptions } from '../../../../src/primitives/schedule/options.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
-import { untilAborted } from '../../../../src/util/abort.ts';
 import { pause } from '../../../../src/util/clock.ts';
 import { isLeaseholdError, type LeaseholdError } from '../../../../src/util/errors.ts';
 import type { LeaseholdEvent } from '../../../../src/util/events.ts';
@@ -30,6 +29,8 @@ export interface PodCluster {
   readonly time: Pick<VirtualTime, 'now' | 'advance' | 'settled' | 'schedule'>;
   /** The number of permits that a resize has put in force. */
   limit: number | undefined;
+  /** Comes from the version that the Pods run, because another version does not see the wait. */
+  readonly untilAborted: (signal: AbortSignal) => Promise<void>;
   pod(role: string, settings: Settings): Promise<Pod>;
   /** Fails if conflicting work overlaps this work, or if the fencing token has not grown. */
   during(grant: Grant, work: () => Promise<void>): Promise<void>;
@@ -118,6 +119,7 @@ export class Pod {
   /** Does one piece of work. That of a holder lasts until {@link finish}. */
   work(signal = this.#stopping.signal): Promise<void> {
     this.continued();
+    const { untilAborted } = this.cluster;
     const done = this.role === 'holder' ? untilAborted(this.#finishing.signal) : this.sleep(signal);
     return Promise.race([done, untilAborted(signal)]);
   }

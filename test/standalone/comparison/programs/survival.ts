@@ -27,14 +27,16 @@ const FAULTS = {
 /** Asserts nothing: what goes wrong shows in the trace. */
 class TracedCluster implements PodCluster {
   readonly time: PodCluster['time'];
+  readonly untilAborted: PodCluster['untilAborted'];
   limit: number | undefined;
   readonly #stage: Stage;
   readonly #seen = new Set<string>();
   #pods = 0;
 
   constructor(stage: Stage) {
-    const { cluster, clock, random } = stage;
+    const { build, cluster, clock, random } = stage;
     this.#stage = stage;
+    this.untilAborted = build.library.untilAborted;
     this.time = {
       get now() {
         return clock.now();
