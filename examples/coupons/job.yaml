@@ -15,7 +15,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       initContainers:
         - name: until-the-database-is-there
-          image: docker.io/library/postgres:17
+          image: docker.io/library/postgres:18
           command: [sh, -c, 'until pg_isready --host=postgres; do sleep 1; done']
           securityContext:
             runAsUser: 999

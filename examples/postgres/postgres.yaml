@@ -17,7 +17,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: postgres
-          image: docker.io/library/postgres:17
+          image: docker.io/library/postgres:18
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - { name: POSTGRES_HOST_AUTH_METHOD, value: trust }

@@ -17,7 +17,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: redis
-          image: docker.io/library/redis:7
+          image: docker.io/library/redis:8
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           args: [--save, '', --appendonly, 'no']
           ports:
