@@ -8,6 +8,8 @@ import { counted } from '../../../src/util/text.ts';
 import { differencesOf, samplesOf, violationsIn, type Facts } from './facts.ts';
 import { detailsOf, subjectOf, summaryOf, violationsOf, type Result } from './report.ts';
 
+type Workers = readonly [release: Worker, checkout: Worker];
+
 const USAGE = `Usage: npm run compare -- [--full] [--details] [--seeds N] [PATTERN]
 
 Runs the programs whose name matches PATTERN on the last release and on the
@@ -18,6 +20,8 @@ checkout, and reports the differences. Fails only on a violation.
   --seeds N   a difference must hold for this many seeds (default 5)`;
 /** A rare event needs more seeds to yield enough times. After this multiple, its difference counts anyway. */
 const MAX_SEEDS_FACTOR = 4;
+/** Node keeps a derived signal with a listener until it aborts, and with it the cluster of a program that never ends. */
+const PROGRAMS_PER_WORKER = 250;
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({
@@ -32,9 +36,8 @@ const seeds = Number(values.seeds);
 if (!(seeds >= 1)) exitWithUsage('--seeds must be 1 or more.');
 const pattern = new RegExp(positionals[0] ?? '');
 
-await using stack = new AsyncDisposableStack();
-const workers = [start(await findRelease()), start(undefined)] as const;
-const [all] = await onBoth<string[]>('list', values.full);
+const release = await findRelease();
+const all = await withWorkers((_, names) => Promise.resolve(names));
 const programs = all.filter((name) => pattern.test(name));
 if (programs.length === 0) {
   const examples = Map.groupBy(all, subjectOf)
@@ -47,9 +50,19 @@ console.log(
   `Comparing the checkout with ${RELEASE.version} in ${counted(programs.length, 'program')}.`,
 );
 const results: Result[] = [];
-for (const program of programs) results.push(await compare(program));
+const earlierWarnings: Facts = {};
+const laterWarnings: Facts = {};
+while (results.length < programs.length) {
+  if (results.length > 0) console.error(`${results.length} programs are done.`);
+  const batch = programs.slice(results.length, results.length + PROGRAMS_PER_WORKER);
+  await withWorkers(async (workers) => {
+    for (const program of batch) results.push(await compare(workers, program));
+    const [earlier, later] = await onBoth<Facts>(workers, 'warnings');
+    Object.assign(earlierWarnings, earlier);
+    Object.assign(laterWarnings, later);
+  });
+}
 const differing = results.filter(({ differences }) => differences.length > 0).length;
-const [earlierWarnings, laterWarnings] = await onBoth<Facts>('warnings');
 const warnings = differencesOf([earlierWarnings], [laterWarnings]);
 results.push({ program: 'any program', differences: warnings, violations: [] });
 
@@ -59,28 +72,37 @@ const totals = `Programs with a difference: ${differing}. With a violation: ${vi
 console.log([...report, ...violationsOf(results), '', totals].join('\n'));
 if (violating > 0) process.exitCode = 1;
 
+/** Starts a worker for each version, and passes them to `use` with the names of all programs. */
+async function withWorkers<T>(use: (workers: Workers, names: string[]) => Promise<T>): Promise<T> {
+  const workers = [start(release), start(undefined)] as const;
+  try {
+    const [names] = await onBoth<string[]>(workers, 'list', values.full);
+    return await use(workers, names);
+  } finally {
+    await Promise.all(workers.map((worker) => worker.kill()));
+  }
+}
+
 /** @param build - the directory of the release, or undefined for the checkout */
 function start(build: string | undefined): Worker {
-  const worker = new Worker(join(import.meta.dirname, 'worker.ts'), [], {
+  return new Worker(join(import.meta.dirname, 'worker.ts'), [], {
     NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
     // A released package has no NestJS beside it, and must share the copy that starts the application.
     NODE_PATH: join(import.meta.dirname, '../../../node_modules'),
     LEASEHOLD_COMPARED_BUILD: build,
   });
-  stack.defer(() => worker.kill());
-  return worker;
 }
 
-function onBoth<T>(name: string, argument?: unknown): Promise<[T, T]> {
+function onBoth<T>(workers: Workers, name: string, argument?: unknown): Promise<[T, T]> {
   return Promise.all([workers[0].call<T>(name, argument), workers[1].call<T>(name, argument)]);
 }
 
 /** One seed can be luck. A further seed can only remove differences, so the first one without any is the last. */
-async function compare(program: string): Promise<Result> {
+async function compare(workers: Workers, program: string): Promise<Result> {
   const before: Facts[] = [];
   const after: Facts[] = [];
   for (let seed = 1; ; seed += 1) {
-    const [earlier, later] = await onBoth<Facts>('run', { name: program, seed });
+    const [earlier, later] = await onBoth<Facts>(workers, 'run', { name: program, seed });
     before.push(earlier);
     after.push(later);
     const differences = differencesOf(before, after);
