@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { FINISH_WITHIN_MS } from '../../../../src/client/shutdown.ts';
 import type { LeaseholdErrorCode } from '../../../../src/util/errors.ts';
 import type { LeaseholdEvent } from '../../../../src/util/events.ts';
 import { killConnections } from '../../sim/faults/failovers.ts';
@@ -104,6 +105,8 @@ export async function survive(
   if (environment.isShortLived) {
     if (isDeath) FAULTS[fault](holder);
     else {
+      // The promises count from the stop of the work, which SIGTERM delays until that work is `finishWithin` old.
+      if (fault === 'shutdown') await time.advance(FINISH_WITHIN_MS);
       void waiter.runShortLived(wait);
       await injectWhileWaiting(waiter, STARTUP_MS);
     }
