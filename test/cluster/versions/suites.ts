@@ -10,10 +10,10 @@ import { versionOf } from './programs.ts';
 import { type Result, testedCommit } from './results.ts';
 import { ROOT } from '../../../harness/util/root.ts';
 
-/** The suites that depend on the API server or its storage, fastest first. */
 /** The version of leasehold under which results are recorded. */
 export const MINOR_VERSION = VERSION.replace(/\.\d+$/, '');
 
+/** The suites that depend on the API server or its storage, fastest first. */
 export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
 /** The folders and files with the tests of each suite. */
