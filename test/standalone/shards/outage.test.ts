@@ -16,7 +16,7 @@ async function afterOutage() {
     status: 503,
   });
   for (const { host } of members) host.cut = true;
-  await time.advance(TTL);
+  await time.advance(2 * TTL);
   for (const { host } of members) host.cut = false;
   await time.runUntil(() => world.store.peek('orders.members') === undefined, 10 * TTL);
   const since = time.now;
@@ -56,4 +56,23 @@ it('a new member watches the sessions of all earlier members, but of later ones 
         process === must(processes[index]).name && verb === 'watch' && name !== 'workers',
     ).length;
   expect([watched(0), watched(7)]).toEqual([2, 7]);
+});
+
+describe('a member that rejoins without an outage', () => {
+  it('does not wait for a member that has left meanwhile', async () => {
+    const { time, a, b } = new World();
+    const leaving = new AbortController();
+    const work = ({ signal }: { signal: AbortSignal }) => untilAborted(signal);
+    void a.shards.shards('orders', { count: 6 }).run(work);
+    void b.shards.shards('orders', { count: 6 }).run(work, { signal: leaving.signal });
+    await time.advance(10_000);
+    a.host.pause();
+    await time.advance(2 * TTL);
+    leaving.abort();
+    await time.advance(TTL);
+    const since = time.now;
+    a.host.resume();
+    await time.advance(5_000);
+    expect(a.eventsOf('shard-started').filter(({ at }) => at > since)).toHaveLength(6);
+  });
 });
