@@ -266,7 +266,7 @@ test('a Pod can record the missed ticks of a job, and run a tick that another Po
   const life = second.run(({ tick }) => void ticks.push(tick.toISOString()));
   await expect.poll(() => ticks, { timeout: 60_000 }).not.toEqual([]);
   const tick = '2026-01-01T00:00:00.000Z';
-  await first.trigger({ tick });
+  await first.trigger({ tick, again: true });
   await expect.poll(() => ticks, { timeout: 60_000 }).toContain(tick);
   expect(b.events).toContainEqual(expect.objectContaining({ type: 'tick-missed' }));
   await Promise.all([a.leasehold.close(), b.leasehold.close(), life]);
